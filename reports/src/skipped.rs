@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use danso_record::Record;
 use danso_record::notes::{Phase, Recorded, SkippedTime};
-use danso_record::planned::idle_time;
 use danso_vocab::Verdict;
 use danso_vocab::stored::IdleTime;
 
@@ -13,7 +12,7 @@ const LONG_WAIT: Duration = Duration::from_secs(25);
 
 /// As in `63 min passed in 20 s`; `None` if the run had the true time.
 pub(crate) fn words(record: &Record<'_>) -> Option<String> {
-    if idle_time(record.plan?) != IdleTime::Skipped {
+    if record.plan?.rules.idle_time != IdleTime::Skipped {
         return None;
     }
     // A killed run lacks the note.
@@ -34,7 +33,8 @@ pub(crate) fn with_advice(record: &Record<'_>) -> Option<String> {
 /// waited long.
 pub(crate) fn recommendation(record: &Record<'_>) -> Option<&'static str> {
     let plan = record.plan?;
-    if idle_time(plan) != IdleTime::Avoided || !["process", "compose"].contains(&&*plan.target.name)
+    if plan.rules.idle_time != IdleTime::Avoided
+        || !["process", "compose"].contains(&&*plan.target.name)
     {
         return None;
     }

@@ -6,7 +6,6 @@ use danso_record::notes::recovery::Recovery;
 use danso_record::{Record, inert, stat};
 use danso_vocab::History;
 use danso_vocab::results::FaultReport;
-use danso_vocab::stored::RunOptions;
 use danso_vocab::words::counted;
 
 use crate::label::percent;
@@ -82,7 +81,7 @@ pub(crate) fn aspects(record: &Record<'_>) -> Vec<Aspect> {
 
 /// Why the faults could not reach the connections of client programs, if they were to.
 pub(crate) fn unreached_clients(record: &Record<'_>) -> Option<String> {
-    let why = RunOptions::from_plan(record.plan?).requested.unreached_clients?;
+    let why = record.plan?.requested.unreached_clients.as_ref()?;
     Some(format!("no faults at the connections of clients: {}", inert::brief(why, 120)))
 }
 

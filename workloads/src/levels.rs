@@ -86,7 +86,6 @@ impl Levels {
     /// If the objects do not have such a level.
     pub(crate) fn required(&self, params: &Params) -> Result<RequiredLevels, ParamError> {
         let given = params.get(NAME);
-        // Plans of earlier versions lack the parameter.
         if given.is_nil() || given.str() == Some(self.usual) {
             return match params.get(STALENESS.name).is_nil() {
                 true => Ok(RequiredLevels::Usual),

@@ -167,9 +167,7 @@ struct LockGenerator {
 
 impl LockGenerator {
     fn new(params: &Params, info: WorkerInfo) -> Result<LockGenerator, ParamError> {
-        // Plans of earlier releases have no mix.
-        let usual = Params::stored(BTreeMap::from([("mix".to_owned(), default_mix())]));
-        let weights = mix::weights(if params.get("mix").is_nil() { &usual } else { params }, OPS)?;
+        let weights = mix::weights(params, OPS)?;
         let [acquires, releases, writes, reads] = std::array::from_fn(|op| weights[op]);
         if acquires == 0 {
             return Err(mix::bad(params, "mix", "a map in which `acquire` is not 0"));

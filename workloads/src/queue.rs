@@ -108,9 +108,6 @@ pub(crate) const DEAD_LETTERS: ParamSpec = ParamSpec {
     default: || true.into(),
 };
 
-/// What a run adds to the parameters if deliveries without an id consume their messages.
-pub const INFERS_ACK: &str = "run infers ack";
-
 /// Turns off an operation that the client lacks. Returns whether a queue can do without it.
 pub fn leave_out(f: &str, params: &mut BTreeMap<String, Value>) -> bool {
     let off = match f {
@@ -166,8 +163,6 @@ fn checker(params: &Params) -> Result<Delivery, ParamError> {
     };
     Ok(if guarantee == Guarantee::AtMostOnce || is_off(params, "ack") {
         checker
-    } else if params.get(INFERS_ACK).is_nil() {
-        checker.acknowledged()
     } else {
         checker.acknowledged_if_possible()
     })

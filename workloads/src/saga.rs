@@ -34,16 +34,11 @@ pub const ASK_OUTCOME: &str = "ask-outcome";
 pub const SHARED_CLOCK: &str = "shared-clock";
 /// The parameter that says whether the services also have effects that the run did not cause.
 pub const SHARED_DATA: &str = "shared-data";
-/// The parameter by which steps that name one field need have no item in common.
-pub const SEPARATES_ITEMS: &str = "run separates items";
-/// The parameter with `expect.deadline`, which plans of released versions lack.
+/// The parameter with `expect.deadline`.
 pub const DEADLINE: &str = "run deadline";
 /// The parameter that says who promises that sagas end by that deadline: `none`, `hunt` or `test`.
 #[doc(hidden)]
 pub const PROMISE: &str = "run promise";
-/// The parameter of plans that have the rules of sagas up to version 4.
-#[doc(hidden)]
-pub const FORMER_RULES: &str = "run has former rules";
 
 /// The operation that begins a saga.
 #[doc(hidden)]

@@ -78,15 +78,11 @@ pub(crate) fn checker(name: &str, params: &Params) -> Result<Box<dyn Checker>, P
     spec.checker(&given).map(AnyChecker::into_checker)
 }
 
-/// An integer parameter, which plans of earlier versions may lack.
 fn int(
     params: &Params,
     spec: ParamSpec,
     range: std::ops::RangeInclusive<i64>,
 ) -> Result<u64, ParamError> {
-    if params.get(spec.name).is_nil() {
-        return Ok((spec.default)().int().unwrap_or_default() as u64);
-    }
     params.int(spec.name, range).map(|int| int as u64)
 }
 

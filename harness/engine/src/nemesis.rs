@@ -171,7 +171,7 @@ impl Nemesis {
 
     /// The arguments of a planned fault, by their current names.
     fn planned_args(&self, fault: &Fault) -> BTreeMap<String, Value> {
-        fault.args.map().map(|args| self.current_names(args)).unwrap_or_default()
+        self.current_names(&fault.all_args())
     }
 
     /// Whether a correct system is expected to tolerate the fault, and almost any traffic is
@@ -236,7 +236,7 @@ impl Nemesis {
         }
         drop((self.read)(&mut choices)?);
         let (nodes, args) = choices.finish();
-        Ok(Fault { kind: self.kind.into(), nodes, args: Value::Map(self.stored_names(&args)) })
+        Ok(Fault::new(self.kind, nodes, Value::Map(self.stored_names(&args))))
     }
 
     /// Injects the fault into `nodes`, to which the fault's own `nodes` was resolved.
@@ -392,7 +392,7 @@ pub fn needed(schedule: &Schedule, need: Need) -> bool {
 /// Whether a fault of this schedule has such a need.
 pub(crate) fn needs_any(schedule: &Schedule, is_such: impl Fn(&Need) -> bool) -> bool {
     schedule.injections.iter().any(|injection| {
-        let args = injection.fault.args.map().cloned().unwrap_or_default();
+        let args = injection.fault.all_args();
         find(&injection.fault.kind).is_some_and(|n| n.needs(&args).iter().any(&is_such))
     })
 }

@@ -19,8 +19,7 @@ use std::time::Duration;
 
 use danso_record::notes::recovery::{ErrorClass, QuietPeriod};
 use danso_sandbox::task::lock;
-use danso_vocab::stored::RunPlan;
-use danso_vocab::{Call, Event, FaultId, NodeId, Outcome, Time};
+use danso_vocab::{Call, Event, FaultId, NodeId, Outcome, Plan, Time};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
@@ -170,7 +169,7 @@ impl Drop for FaultInForce<'_> {
 }
 
 impl RecoveryWatch {
-    pub(crate) fn new(plan: &RunPlan, cluster: &Cluster, recorder: Arc<Recorder>) -> RecoveryWatch {
+    pub(crate) fn new(plan: &Plan, cluster: &Cluster, recorder: Arc<Recorder>) -> RecoveryWatch {
         let state = (!plan.schedule.injections.is_empty())
             .then(|| State::new(cluster.rules.deadline, Peers::new(cluster, &plan.schedule)));
         RecoveryWatch {

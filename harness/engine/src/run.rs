@@ -57,7 +57,6 @@ pub use danso_record::planned::CLOSING_TIMEOUT;
 use danso_sandbox::network::{Network, Party};
 use danso_sandbox::shell::Session;
 use danso_sandbox::task;
-use danso_vocab::stored::RunPlan;
 use danso_vocab::{
     Call, Event, Generator, Name, NodeId, Note, Plan, Rng, Value, WorkerInfo, warning,
 };
@@ -223,7 +222,7 @@ pub enum RunError {
 ///
 /// # Errors
 /// See [`RunError`]. The events recorded until then are in the run folder.
-pub fn run(plan: &RunPlan, mut setup: Setup) -> Result<RunStats, RunError> {
+pub fn run(plan: &Plan, mut setup: Setup) -> Result<RunStats, RunError> {
     let folder = |path: PathBuf| move |error| RunError::Folder { path, error };
     let run_dir = setup.run_dir.clone();
     let undo = UndoLog::create(&run_dir.undo()).map_err(folder(run_dir.undo()))?;
@@ -243,7 +242,7 @@ pub fn run(plan: &RunPlan, mut setup: Setup) -> Result<RunStats, RunError> {
     let internal = |error: std::io::Error| RunError::Internal(error.to_string());
     let (target, network) = (setup.target.clone(), setup.network.clone());
     let mut cluster = Cluster::new(target, members, network, run_dir).map_err(internal)?;
-    cluster.rules = plan.rules().unwrap_or_default();
+    cluster.rules = plan.rules;
     let mut warnings = commands::review(&cluster, &plan.schedule, &setup.inspection.checks)
         .map_err(RunError::Command)?;
     let runtimes = [Party::Control, Party::Clients].map(|party| setup.network.runtime(party).id());
@@ -309,6 +308,7 @@ fn members(plan: &Plan, setup: &Setup) -> Vec<Member> {
         seed: *seed,
         exe: setup.exe.clone(),
         options: options.clone(),
+        reports_assertions: plan.inspection.assertions,
         network: setup.network.clone(),
     };
     all.iter().zip(&plan.target.seeds).map(member).collect()
@@ -316,7 +316,7 @@ fn members(plan: &Plan, setup: &Setup) -> Vec<Member> {
 
 /// Performs the phases of one run.
 struct Controller {
-    plan: RunPlan,
+    plan: Plan,
     setup: Setup,
     cluster: Arc<Cluster>,
     recorder: Arc<Recorder>,

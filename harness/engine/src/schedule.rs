@@ -217,7 +217,7 @@ async fn begin(injection: &Injection, context: &InjectionContext) -> Option<Node
 impl InjectionContext {
     /// What injects this fault in place of danso, if anything does.
     fn platform(&self, fault: &Fault) -> Option<Arc<dyn Platform>> {
-        let args = fault.args.map().cloned().unwrap_or_default();
+        let args = fault.all_args();
         let needs = |nemesis: &nemesis::Nemesis| nemesis.needs_platform(&args);
         self.cluster.target.platform().filter(|_| nemesis::find(&fault.kind).is_some_and(needs))
     }
@@ -265,7 +265,7 @@ impl InjectionContext {
         };
         match injected {
             Ok(active) => {
-                let mut detail = fault.args.map().cloned().unwrap_or_default();
+                let mut detail = fault.all_args();
                 detail.extend(active.detail.map().cloned().unwrap_or_default());
                 let at_point = at_point.into_iter().flatten();
                 detail.extend(at_point.map(|(name, value)| (name.to_owned(), value)));

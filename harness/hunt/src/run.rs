@@ -18,7 +18,6 @@ use danso_runner::plan::closing;
 use danso_runner::plan::parts::Parts;
 use danso_runner::run::child::{self, ChildSpec};
 use danso_vocab::scenario::PairReport;
-use danso_vocab::stored::RunPlan;
 use danso_vocab::{History, NodeId, Plan};
 
 use crate::experiment::coverage::Coverage;
@@ -124,10 +123,8 @@ pub(crate) fn run_plan(
     child::write_plan(plan, &file)?;
     let mut args = vec![file.to_string_lossy().into_owned(), "--discard-data".to_owned()];
     args.extend(live.then(|| "--check-live".to_owned()));
-    let timeout = Some(
-        (plan.load.time * 3 + MAX_OVERHEAD)
-            .saturating_add(closing::extra_time(&RunPlan::new(plan))),
-    );
+    let timeout =
+        Some((plan.load.time * 3 + MAX_OVERHEAD).saturating_add(closing::extra_time(plan)));
     let initial_data = launcher.initial_data.path();
     child::run_with(
         &ChildSpec { args: &args, out, timeout },
@@ -187,7 +184,7 @@ mod tests {
     fn learned(name: &str) -> (RunOutcome, BTreeSet<String>) {
         let folder = danso_testing::root().join("harness/cli/tests/it/stored").join(name);
         let read = |file| std::fs::read(folder.join(file)).unwrap();
-        let plan = danso_vocab::codec::plan::read(&read("plan.json")).unwrap();
+        let plan = danso_migrate::plan(&read("plan.json")).unwrap();
         let judgement = released::read(&read("results.json")).unwrap();
         let run = seen(&folder, &plan, &judgement, true).unwrap();
         (run, judgement.anomalies().map(|anomaly| Symptom::exact(anomaly).to_string()).collect())

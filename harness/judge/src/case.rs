@@ -3,8 +3,7 @@
 use danso_record::excuse::{self, Excuse};
 use danso_record::notes::{LimitUse, Phase, Recorded};
 use danso_record::{Anomaly, Timeline, fault_kind};
-use danso_vocab::stored::{RunPlan, RunRule};
-use danso_vocab::{History, Injection, NodeId, Time};
+use danso_vocab::{History, Injection, NodeId, Plan, Time};
 
 use super::status::JudgedFault;
 use crate::plan::Operation;
@@ -14,7 +13,7 @@ use crate::plan::Operation;
 pub(crate) struct Case<'a> {
     pub(crate) history: &'a History,
     pub(crate) timeline: &'a Timeline<'a>,
-    pub(crate) plan: Option<&'a RunPlan>,
+    pub(crate) plan: Option<&'a Plan>,
     pub(crate) ops: &'a [Operation],
     pub(crate) faults: &'a [JudgedFault],
     pub(crate) interrupted: Option<&'a str>,
@@ -26,7 +25,7 @@ pub(crate) struct Begun<'a> {
     pub(crate) report: &'a JudgedFault,
     /// From the earliest known time of its injection until it had healed, or the history ends.
     pub(crate) period: (Time, Time),
-    /// Who reached it, if it is a limit that needs evidence.
+    /// Who reached it, if it is a limit.
     pub(crate) limit: Option<LimitUse>,
 }
 
@@ -59,11 +58,9 @@ impl<'a> Case<'a> {
 
     /// The faults that began, in that order.
     pub(crate) fn begun(self) -> Vec<Begun<'a>> {
-        let needs_evidence =
-            self.plan.is_some_and(|plan| plan.rules_with(RunRule::RequireReachedLimit).is_some());
         let limits = LimitUse::intact(self.history);
         let limit_use = |injection: &Injection, report: &JudgedFault| {
-            if !needs_evidence || !fault_kind::is_limit(&injection.fault.kind) {
+            if !fault_kind::is_limit(&injection.fault.kind) {
                 return None;
             }
             Some(match limits.iter().find(|(.., limit)| limit.fault == report.id.0) {

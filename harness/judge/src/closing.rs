@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use danso_record::notes::Phase;
-use danso_vocab::stored::{Promise, RunPlan, RunRule};
+use danso_vocab::stored::Promise;
 use danso_vocab::time::human;
-use danso_vocab::{Op, Time};
+use danso_vocab::{Op, Plan, Time};
 use danso_workloads::{custom, late};
 
 use super::case::Case;
@@ -14,12 +14,12 @@ use super::errors::quoted;
 use super::system;
 
 /// What they have left out.
-pub(crate) fn missing(case: Case<'_>, plan: &RunPlan) -> Vec<String> {
+pub(crate) fn missing(case: Case<'_>, plan: &Plan) -> Vec<String> {
     Vec::from_iter(after_healing(case, plan).or_else(|| unread_keys(case, plan)))
 }
 
 /// What limits a valid verdict.
-pub(crate) fn remarks(case: Case<'_>, plan: &RunPlan) -> Vec<String> {
+pub(crate) fn remarks(case: Case<'_>, plan: &Plan) -> Vec<String> {
     let mut remarks = Vec::new();
     if stopped_closing(case, plan).is_some() {
         let limit = human(limit(case, plan));
@@ -28,9 +28,8 @@ pub(crate) fn remarks(case: Case<'_>, plan: &RunPlan) -> Vec<String> {
         ));
     }
     let period = case.timeline.phase(Phase::Closing).zip(case.timeline.phase(Phase::End));
-    let Some((rules, (from, to))) = plan.rules_with(RunRule::CloseUntilDeadline).zip(period) else {
-        return remarks;
-    };
+    let Some((from, to)) = period else { return remarks };
+    let rules = plan.rules;
     let mut failed = last_attempts(case, plan, from);
     failed.retain(|op| !op.is_ok());
     if to - from >= rules.deadline && !failed.is_empty() && plan.workload.name != custom::NAME {
@@ -47,13 +46,13 @@ pub(crate) fn remarks(case: Case<'_>, plan: &RunPlan) -> Vec<String> {
     remarks
 }
 
-fn limit(case: Case<'_>, plan: &RunPlan) -> Duration {
+fn limit(case: Case<'_>, plan: &Plan) -> Duration {
     case.timeline.closing_limit.unwrap_or_else(|| crate::plan::closing::timeout(plan))
 }
 
 /// Problems with the closing operations, which read back what the system holds once all faults are
 /// healed.
-fn after_healing(case: Case<'_>, plan: &RunPlan) -> Option<String> {
+fn after_healing(case: Case<'_>, plan: &Plan) -> Option<String> {
     let Some(from) = case.timeline.phase(Phase::Closing) else {
         return Some("the run never reached its closing operations".to_owned());
     };
@@ -68,7 +67,7 @@ fn after_healing(case: Case<'_>, plan: &RunPlan) -> Option<String> {
     }
     let limit = limit(case, plan);
     if danso_workloads::promises_final_reads(&plan.workload.params)
-        && timed_out(case, plan, from) == Some(true)
+        && timed_out(case, plan) == Some(true)
     {
         let nodes = not_recovered(case).map_or_else(String::new, |why| format!("; {why}"));
         let (limit, errors) = (human(limit), quoted(closing()));
@@ -89,16 +88,13 @@ fn after_healing(case: Case<'_>, plan: &RunPlan) -> Option<String> {
 }
 
 /// When the closing operations began, if they were still being made at their time limit.
-fn stopped_closing(case: Case<'_>, plan: &RunPlan) -> Option<Time> {
+fn stopped_closing(case: Case<'_>, plan: &Plan) -> Option<Time> {
     let from = case.timeline.phase(Phase::Closing)?;
-    let last = case.history.ops().map(|op| op.res_time().unwrap_or(op.inv_time())).max()?;
-    let is_late = plan.follows(RunRule::CloseUntilDeadline)
-        || last >= from + crate::plan::closing::timeout(plan).mul_f64(0.95);
-    (is_late && timed_out(case, plan, from)?).then_some(from)
+    timed_out(case, plan)?.then_some(from)
 }
 
 /// The objects of a `[workload]` that no closing operation reached before the time limit.
-fn unread_keys(case: Case<'_>, plan: &RunPlan) -> Option<String> {
+fn unread_keys(case: Case<'_>, plan: &Plan) -> Option<String> {
     let from = stopped_closing(case, plan).filter(|_| plan.workload.name == custom::NAME)?;
     let [used, read] = [false, true].map(|is_closing| {
         let ops =
@@ -113,15 +109,14 @@ fn unread_keys(case: Case<'_>, plan: &RunPlan) -> Option<String> {
 }
 
 /// Whether the time limit stopped the last round of closing operations; `None` if they never ended.
-fn timed_out(case: Case<'_>, plan: &RunPlan, from: Time) -> Option<bool> {
-    let took = case.timeline.phase(Phase::End)? - from;
+fn timed_out(case: Case<'_>, plan: &Plan) -> Option<bool> {
+    case.timeline.phase(Phase::End)?;
     // The finding on late effects reports damaged notes.
     let wait = crate::plan::closing::wait(plan).and_then(|wait| wait.recorded(case.history).ok());
     let last = wait.and_then(|mut wait| wait.rounds.pop());
     Some(match last {
         Some(last) => !last.whole,
-        None if plan.follows(RunRule::CloseUntilDeadline) => case.timeline.closing_limit.is_some(),
-        None => took >= crate::plan::closing::timeout(plan),
+        None => case.timeline.closing_limit.is_some(),
     })
 }
 
@@ -132,20 +127,20 @@ pub(crate) fn not_recovered(case: Case<'_>) -> Option<&str> {
 
 /// Whether enough closing operations finally succeeded, however often they were tried. Only applies if
 /// they were not stopped by the time limit: otherwise some may not have been tried at all.
-fn answered(case: Case<'_>, plan: &RunPlan, from: Time) -> bool {
-    let least = match plan.rules_with(RunRule::CloseUntilDeadline) {
-        _ if timed_out(case, plan, from) != Some(false) => return false,
-        // They only finish with a success, but each attempt may have another value.
-        Some(_) if plan.workload.name == custom::NAME => return true,
-        Some(_) => plan.expect.ok_rate,
-        None => 1.0,
-    };
+fn answered(case: Case<'_>, plan: &Plan, from: Time) -> bool {
+    if timed_out(case, plan) != Some(false) {
+        return false;
+    }
+    // They only finish with a success, but each attempt may have another value.
+    if plan.workload.name == custom::NAME {
+        return true;
+    }
     let last = last_attempts(case, plan, from);
-    last.iter().filter(|op| op.is_ok()).count() as f64 / last.len() as f64 >= least
+    last.iter().filter(|op| op.is_ok()).count() as f64 / last.len() as f64 >= plan.expect.ok_rate
 }
 
 /// The last attempt of each worker at each of its calls since `from`.
-fn last_attempts<'h>(case: Case<'h>, plan: &RunPlan, from: Time) -> Vec<Op<'h>> {
+fn last_attempts<'h>(case: Case<'h>, plan: &Plan, from: Time) -> Vec<Op<'h>> {
     // A worker's next process has its number plus that of all workers.
     let workers = plan.load.workers().max(1);
     let mut last = BTreeMap::new();

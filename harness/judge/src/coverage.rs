@@ -5,8 +5,7 @@ use std::collections::BTreeSet;
 
 use danso_record::notes::{NodeNote, Phase};
 use danso_record::{Finding, Timeline, fault};
-use danso_vocab::stored::{RunPlan, RunRule};
-use danso_vocab::{History, Op, Time};
+use danso_vocab::{History, Op, Plan, Time};
 use danso_workloads::saga;
 
 use super::case::Case;
@@ -31,7 +30,7 @@ pub(crate) fn incomplete(case: Case<'_>) -> Vec<String> {
 }
 
 /// Kinds of operations that never succeeded, and too few successes in all.
-pub(crate) fn too_few_successes(case: Case<'_>, plan: &RunPlan) -> Vec<String> {
+pub(crate) fn too_few_successes(case: Case<'_>, plan: &Plan) -> Vec<String> {
     let mut missing = never_succeeded(case.history, plan, case.ops);
     missing.extend(too_few(case.history, plan));
     missing.extend(never_wrote(case, plan));
@@ -39,9 +38,9 @@ pub(crate) fn too_few_successes(case: Case<'_>, plan: &RunPlan) -> Vec<String> {
 }
 
 /// All writes are left to the client, which has chosen none.
-fn never_wrote(case: Case<'_>, plan: &RunPlan) -> Option<String> {
+fn never_wrote(case: Case<'_>, plan: &Plan) -> Option<String> {
     let write = declared(plan).find(|op| !op.reads)?.f;
-    (plan.follows(RunRule::RequireChosenWrites) && case.ops.iter().all(|op| op.reads)).then(|| {
+    case.ops.iter().all(|op| op.reads).then(|| {
         format!(
             "the run only read, since {write} has weight 0 and the client never chose it: check the \
              name of the method that chooses, or give {write} a weight, or remove it"
@@ -84,14 +83,14 @@ pub(crate) fn finding(case: Case<'_>, mut missing: Vec<String>) -> Finding {
     if let Some(plan) = plan {
         reasons.extend(unaffected_roles::remark(case, plan));
         reasons.extend(closing::remarks(case, plan));
-        reasons.extend(unchecked::remarks(case, plan));
+        reasons.extend(unchecked::remarks(case));
     }
     reasons.extend(rarely_succeeded(history));
     reasons.extend(recovery::remarks(case));
     Finding::valid(NAME, reasons.join("; "))
 }
 
-fn crashes_first_start(plan: &RunPlan) -> bool {
+fn crashes_first_start(plan: &Plan) -> bool {
     plan.schedule.injections.iter().any(|it| fault::is_at_first_start(&it.fault))
 }
 
@@ -109,7 +108,7 @@ fn rarely_succeeded(history: &History) -> Vec<String> {
 }
 
 /// Kinds of operations in the load that never succeeded.
-fn never_succeeded(history: &History, plan: &RunPlan, ops: &[Operation]) -> Vec<String> {
+fn never_succeeded(history: &History, plan: &Plan, ops: &[Operation]) -> Vec<String> {
     let (counts, asked) = (history.counts(), asked_for(plan));
     let count = |f: &str| counts.get(f).copied().unwrap_or_default();
     let asked = |op: &&Operation| asked.as_ref().is_none_or(|a| a.contains(&*op.f));
@@ -133,7 +132,7 @@ fn never_succeeded(history: &History, plan: &RunPlan, ops: &[Operation]) -> Vec<
 
 /// Whether the outcomes or the effects of a `[saga]` show sagas. Then `start` has worked, even if
 /// each one waited for its saga for longer than the timeout.
-fn sagas_ran(history: &History, plan: &RunPlan) -> bool {
+fn sagas_ran(history: &History, plan: &Plan) -> bool {
     let reads = history.ops().filter(|op| matches!(op.f(), "outcome" | "effects"));
     let mut results = reads.filter_map(Op::ret);
     plan.workload.name == saga::NAME
@@ -141,7 +140,7 @@ fn sagas_ran(history: &History, plan: &RunPlan) -> bool {
 }
 
 /// Fewer operations than the test requires.
-fn too_few(history: &History, plan: &RunPlan) -> Option<String> {
+fn too_few(history: &History, plan: &Plan) -> Option<String> {
     let (ok, least) = (history.counts().values().map(|c| c.ok).sum::<u64>(), plan.expect.min_ops);
     let errors = || quoted(history.ops());
     (ok < least).then(|| {
@@ -157,7 +156,7 @@ pub(crate) fn lost(timeline: &Timeline<'_>) -> Vec<String> {
 }
 
 /// Faults during which fewer operations succeeded than the test requires.
-pub(crate) fn during_faults(case: Case<'_>, plan: &RunPlan) -> Vec<String> {
+pub(crate) fn during_faults(case: Case<'_>, plan: &Plan) -> Vec<String> {
     let Case { history, timeline, faults, .. } = case;
     let missed = plan.schedule.injections.iter().zip(faults).filter_map(|(injection, fault)| {
         let least = fault::ok_rate(&injection.fault).filter(|least| *least > 0.0)?;

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use danso_record::{Judgement, Symptom};
-use danso_vocab::stored::{Expectation, RunOptions};
+use danso_vocab::stored::Expectation;
 use danso_vocab::{Plan, Verdict};
 
 use crate::plan::point_of;
@@ -38,7 +38,7 @@ pub fn expectation(plan: &Plan, judgement: &Judgement) -> Result<(), String> {
 /// `expect.finding`, if the plan expects that bug.
 fn finding(plan: &Plan) -> Vec<String> {
     match plan.expect.verdict {
-        Verdict::Invalid => RunOptions::from_plan(plan).inspection.finding,
+        Verdict::Invalid => plan.inspection.finding.clone(),
         _ => Vec::new(),
     }
 }

@@ -94,7 +94,7 @@ impl Run<'_> {
 
     fn why_not_injected(&self, injection: &Injection) -> (FaultStatus, String) {
         let faults = &self.timeline.faults;
-        let trigger = Trigger::from_fault(&injection.fault);
+        let trigger = &injection.fault.trigger;
         if faults.skipped.contains(&injection.id) {
             (FaultStatus::Skipped, postponed::effect(self.history).to_owned())
         } else if let Some((_, why)) = faults.failed.get(&injection.id) {
@@ -102,17 +102,17 @@ impl Run<'_> {
         } else if let Some(missed) = faults.missed.get(&injection.id) {
             let why = match fault::first_start(&injection.fault) {
                 Some(process) => {
-                    points::missed_at_first_start(missed, &trigger, process, self.history)
+                    points::missed_at_first_start(missed, trigger, process, self.history)
                 }
                 // A hunt takes its points from earlier runs, so they need no suggestions.
-                None if is_from_hunt(injection, &trigger) => points::missed(missed, &trigger, None),
-                None => points::missed(missed, &trigger, self.points.as_ref()),
+                None if is_from_hunt(injection, trigger) => points::missed(missed, trigger, None),
+                None => points::missed(missed, trigger, self.points.as_ref()),
             };
             (FaultStatus::NotReached, why)
         } else if let Start::OnLog { text, .. } = &injection.start {
             (FaultStatus::NeverBegan, format!("never began: no node printed `{text}`"))
         } else {
-            points::never_began(&trigger, &self.labels)
+            points::never_began(trigger, &self.labels)
                 .unwrap_or((FaultStatus::NeverBegan, "never began".to_owned()))
         }
     }

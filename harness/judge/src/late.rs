@@ -7,10 +7,9 @@ use danso_record::anomaly::STILL_OPEN;
 use danso_record::notes::Phase;
 use danso_record::notes::late::{Ending, Wait};
 use danso_record::{Anomaly, Evidence, Finding, inert};
-use danso_vocab::Verdict;
 use danso_vocab::codec::mark::MarkKind;
-use danso_vocab::stored::{RunPlan, RunRule};
 use danso_vocab::words::{counted, joined, seconds};
+use danso_vocab::{Plan, Verdict};
 use danso_workloads::{custom, late, standard_name};
 
 use crate::alternation::Alternation;
@@ -105,7 +104,7 @@ fn sample(wait: &Wait) -> Option<Finding> {
 }
 
 /// Judges a run whose test bounds the delay, so that further rounds have only confirmed the first.
-fn judge_bounded(case: Case<'_>, plan: &RunPlan, wait: &Wait, findings: &mut Vec<Finding>) {
+fn judge_bounded(case: Case<'_>, plan: &Plan, wait: &Wait, findings: &mut Vec<Finding>) {
     for finding in lacking(findings) {
         explain_alternations(case, wait, finding);
     }
@@ -179,10 +178,9 @@ fn annotate(finding: &mut Finding, words: &str) {
 }
 
 /// Names the parameter with which the test has limited the delay.
-fn name_bound(plan: &RunPlan, findings: &mut [Finding]) {
+fn name_bound(plan: &Plan, findings: &mut [Finding]) {
     let (name, params) = (&plan.workload.name, &plan.workload.params);
-    let given = plan.rules_with(RunRule::LateEffects).and(late::given_bound(name, params));
-    let Some((bound, time)) = given else { return };
+    let Some((bound, time)) = late::given_bound(name, params) else { return };
     let Some(value) = params.get(bound) else { return };
     let (table, key) = (table_of(name).unwrap_or("params"), standard_name(name, bound));
     let millis = time.as_millis();

@@ -45,13 +45,13 @@ mod tested;
 mod unaffected_roles;
 mod unchanged;
 mod unchecked;
+mod unrecorded;
 mod unsupported;
 
 use danso_record::evidence::Source;
 use danso_record::notes::Phase;
 use danso_record::{Anomaly, Evidence, Finding, Judgement, Timeline};
 use danso_vocab::scenario::Scenario;
-use danso_vocab::stored::RunPlan;
 use danso_vocab::{History, Plan, Verdict};
 
 use self::case::Case;
@@ -60,6 +60,7 @@ use self::plan::Operation;
 pub use self::reason::align_reason;
 use self::reason::reason;
 use self::rules::Ruling;
+pub use self::unrecorded::keep_anomalies;
 
 /// Combines the findings of the checkers with the evidence of the run. `interrupted` comes from outside
 /// the history, which may not have been able to record it.
@@ -71,13 +72,12 @@ pub fn judge(
     interrupted: Option<String>,
 ) -> Judgement {
     let timeline = &Timeline::new(history);
-    let run = plan.map(RunPlan::new);
     let faults = plan.map(|plan| faults::reports(history, timeline, plan)).unwrap_or_default();
     let interrupted = interrupted.or_else(|| interruption(timeline, plan.is_some()));
     let case = Case {
         history,
         timeline,
-        plan: run.as_ref(),
+        plan,
         ops: &plan::with_chosen(ops, history, plan),
         faults: &faults,
         interrupted: interrupted.as_deref(),
@@ -112,7 +112,7 @@ pub fn complete(history: &History, plan: &Plan, judgement: &mut Judgement) {
         return;
     }
     let timeline = &Timeline::new(history);
-    let plan = &RunPlan::new(plan);
+    let plan = plan;
     let faults = &faults::reports(history, timeline, plan);
     let case = Case { history, timeline, plan: Some(plan), ops: &[], faults, interrupted: None };
     for Examined { finding, .. } in system::examine(case).into_iter().chain(crashes::examine(case))

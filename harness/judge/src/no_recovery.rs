@@ -24,8 +24,8 @@ use danso_record::notes::late::{AGREEING_ROUNDS, Ending, Wait};
 use danso_record::notes::recovery::{Attempts, Kind, OutageRate, Recovery, Reliability, describe};
 use danso_record::planned::check_name;
 use danso_record::{Anomaly, Evidence, Finding};
-use danso_vocab::stored::{Promise, Rules, RunPlan, RunRule};
-use danso_vocab::{Op, Value, Verdict};
+use danso_vocab::stored::{Promise, Rules};
+use danso_vocab::{Op, Plan, Value, Verdict};
 
 use self::errors::{Errors, MAY_BE_REFUSAL};
 use super::case::{Begun, Case};
@@ -52,8 +52,8 @@ impl Failure {
 
 /// `None` if everything works. `others` are the findings so far.
 pub(crate) fn judge(case: Case<'_>, others: &[Finding]) -> Option<Finding> {
-    let plan = case.plan?;
-    let rules = plan.rules_with(RunRule::JudgeRecovery).filter(|_| case.interrupted.is_none())?;
+    let plan = case.plan.filter(|_| case.interrupted.is_none())?;
+    let rules = plan.rules;
     let at_end = judge_end(case, plan, rules, others);
     if at_end.as_ref().is_some_and(|finding| finding.verdict == Verdict::Invalid) {
         return at_end;
@@ -64,7 +64,7 @@ pub(crate) fn judge(case: Case<'_>, others: &[Finding]) -> Option<Finding> {
     }
 }
 
-fn judge_end(case: Case<'_>, plan: &RunPlan, rules: Rules, others: &[Finding]) -> Option<Finding> {
+fn judge_end(case: Case<'_>, plan: &Plan, rules: Rules, others: &[Finding]) -> Option<Finding> {
     let faults = case.begun();
     let recovery = Recovery::from_history(case.history).unwrap_or_default();
     let kinds = failing(case, &recovery).into_iter().map(|(kind, key, attempts)| {
@@ -197,7 +197,7 @@ fn excuse(faults: &[Begun<'_>]) -> Option<String> {
         if report.stop.is_none() {
             return Some(format!("fault {id} ({kind}) was not healed"));
         }
-        // A limit with evidence excuses only some failures.
+        // A limit excuses only some failures.
         if fault.limit.is_none() && fault.excuses_recovery(None).is_some() {
             return Some(format!(
                 "after fault {id} ({kind}), a correct system may need an operator"
@@ -237,12 +237,12 @@ fn of_operation(
 }
 
 /// The checks whose pending work no longer changes. Their own finding reports damaged notes.
-fn backlogs(case: Case<'_>, plan: &RunPlan, rules: Rules) -> Vec<Failure> {
+fn backlogs(case: Case<'_>, plan: &Plan, rules: Rules) -> Vec<Failure> {
     let stalled = |result: CheckResult| {
         let wait = Wait::new(Some(result.check), rules.deadline, AGREEING_ROUNDS);
         let wait =
             wait.recorded(case.history).ok().filter(|wait| wait.ending() == Ending::Stalled)?;
-        let name = check_name(plan.inspection().checks.get(result.check)?, result.check);
+        let name = check_name(plan.inspection.checks.get(result.check)?, result.check);
         let (last, changed) = (wait.rounds.last()?, wait.last_progress().or(wait.first_lacking())?);
         let because = format!(
             "the pending work of the check `{name}` no longer moves: {} left at expect.deadline = {:?}, \

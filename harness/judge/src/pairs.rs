@@ -2,10 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use danso_vocab::History;
 use danso_vocab::scenario::{PairReport, Scenario, pair_name};
-use danso_vocab::stored::RunPlan;
 use danso_vocab::words::counted;
+use danso_vocab::{History, Plan};
 
 use super::case::Case;
 use super::system::listed;
@@ -15,7 +14,7 @@ use crate::plan::pairs;
 const MAX_PROBLEMS: usize = 3;
 
 /// The pairs that were not completed, and why.
-pub(crate) fn incomplete(case: Case<'_>, plan: &RunPlan) -> Vec<String> {
+pub(crate) fn incomplete(case: Case<'_>, plan: &Plan) -> Vec<String> {
     let Some(list) = pairs::list(plan) else { return Vec::new() };
     let reports =
         match Scenario::from_history(case.history).and(PairReport::from_history(case.history)) {
@@ -39,7 +38,7 @@ pub(crate) fn incomplete(case: Case<'_>, plan: &RunPlan) -> Vec<String> {
 }
 
 /// How the operations of a valid run overlapped; `None` if it has no pairs.
-pub(crate) fn summary(history: &History, plan: &RunPlan) -> Option<String> {
+pub(crate) fn summary(history: &History, plan: &Plan) -> Option<String> {
     let count = counted(pairs::list(plan)?.pairs.len(), "pair");
     let held =
         Scenario::from_history(history).ok()?.into_iter().filter_map(|it| it.trial?.held).count();

@@ -4,8 +4,7 @@
 use danso_record::Finding;
 use danso_record::fault::is_action;
 use danso_vocab::scenario::PairReport;
-use danso_vocab::stored::trigger::Trigger;
-use danso_vocab::stored::{FaultStatus, RunPlan};
+use danso_vocab::stored::FaultStatus;
 use danso_vocab::{Injection, Plan, Verdict};
 
 use crate::case::Case;
@@ -16,7 +15,6 @@ use crate::{faults, rules};
 pub(crate) fn is_valid(case: Case<'_>, of_checkers: Vec<Finding>) -> bool {
     let Some(plan) = reduced(case) else { return false };
     let faults = &faults::reports(case.history, case.timeline, &plan);
-    let plan = RunPlan::new(&plan);
     rules::apply(Case { plan: Some(&plan), faults, ..case }, of_checkers).verdict()
         == Verdict::Valid
 }
@@ -24,7 +22,7 @@ pub(crate) fn is_valid(case: Case<'_>, of_checkers: Vec<Finding>) -> bool {
 /// The plan with only the pairs that were reached, or the faults that took effect. `None` if that is
 /// all of them, or too few.
 fn reduced(case: Case<'_>) -> Option<Plan> {
-    let plan: &Plan = case.plan?;
+    let plan = case.plan?;
     if pairs::list(plan).is_some() {
         // The rule "pairs" reports damaged notes.
         let reports = PairReport::from_history(case.history).ok()?;
@@ -39,7 +37,7 @@ fn reduced(case: Case<'_>) -> Option<Plan> {
         .filter(|(_, fault)| fault.took_effect() || fault.status() == FaultStatus::NeverHealed);
     let effective: Vec<_> = effective.map(|(injection, _)| injection.clone()).collect();
     // Of faults that wait for events, none is required anyway.
-    let is_timed = planned.iter().all(|injection| Trigger::from_fault(&injection.fault).is_timed());
+    let is_timed = planned.iter().all(|injection| injection.fault.trigger.is_timed());
     if !is_timed || effective.len() == planned.len() || !has_effective_faults(planned, &effective) {
         return None;
     }
@@ -72,7 +70,7 @@ mod tests {
     fn injections(kinds: &[&'static str]) -> Vec<Injection> {
         let injection = |kind: &'static str| {
             let args = Value::from_entries([]);
-            let fault = Fault { kind: kind.into(), nodes: Nodes::Primaries, args };
+            let fault = Fault::new(kind, Nodes::Primaries, args);
             Injection { id: FaultId(0), fault, start: Start::At(Time::ZERO), lasts: Duration::ZERO }
         };
         kinds.iter().copied().map(injection).collect()

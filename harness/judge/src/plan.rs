@@ -6,7 +6,6 @@ pub mod saga;
 
 use std::collections::BTreeSet;
 
-use danso_vocab::stored::trigger::Trigger;
 use danso_vocab::{History, Name, Plan, Value};
 use danso_workloads::custom;
 
@@ -69,7 +68,7 @@ pub fn asked_for(plan: &Plan) -> Option<BTreeSet<&str>> {
 
 /// The point that an injection waits for, as its test names it.
 pub fn point_of(injection: &danso_vocab::Injection) -> Option<String> {
-    Some(Trigger::from_fault(&injection.fault).point?.point)
+    Some(injection.fault.trigger.point.clone()?.point)
 }
 
 /// The table of a test file that describes the workload called `name`, and is its parameters; `None`

@@ -6,10 +6,10 @@ use danso_record::notes::{FirstStart, PointMiss};
 use danso_record::timeline::{InjectedFault, MissedFault};
 use danso_record::{Evidence, Finding, fault_kind, suspects};
 use danso_vocab::point::{Point, PointTable};
+use danso_vocab::stored::FaultStatus;
 use danso_vocab::stored::trigger::{Trigger, When};
-use danso_vocab::stored::{FaultStatus, RunPlan};
 use danso_vocab::words::times;
-use danso_vocab::{History, NodeId};
+use danso_vocab::{History, NodeId, Plan};
 
 use crate::case::Case;
 use crate::plan::point_of;
@@ -150,8 +150,8 @@ pub(crate) fn missed_at_first_start(
 }
 
 /// The points that a test names, and at which none of its faults began. Its code may have changed.
-pub(crate) fn never_reached(Case { history, faults, .. }: Case<'_>, plan: &RunPlan) -> Vec<String> {
-    if !plan.rules().is_some_and(|rules| rules.requires_points) {
+pub(crate) fn never_reached(Case { history, faults, .. }: Case<'_>, plan: &Plan) -> Vec<String> {
+    if !plan.requested.names_points {
         return Vec::new();
     }
     let faults = plan.schedule.injections.iter().zip(faults);

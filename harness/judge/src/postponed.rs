@@ -7,8 +7,7 @@ use danso_record::fault::{RequiredEffect, is_action};
 use danso_record::inert;
 use danso_record::notes::Recorded;
 use danso_record::notes::recovery::AwaitedOperation;
-use danso_vocab::History;
-use danso_vocab::stored::{RunPlan, RunRule};
+use danso_vocab::{History, Plan};
 
 use super::status::JudgedFault;
 use crate::case::Case;
@@ -46,7 +45,7 @@ fn cause(history: &History) -> String {
 /// The kinds of which the test requires one that was skipped.
 pub(crate) fn missing(
     Case { history, timeline, faults, .. }: Case<'_>,
-    plan: &RunPlan,
+    plan: &Plan,
 ) -> Vec<String> {
     let skipped = &timeline.faults.skipped;
     let planned = plan.schedule.injections.iter().zip(faults);
@@ -66,7 +65,7 @@ pub(crate) fn missing(
 }
 
 /// What the reason of a valid run says about them.
-pub(crate) fn remark(Case { history, timeline, faults, plan, .. }: Case<'_>) -> Option<String> {
+pub(crate) fn remark(Case { history, timeline, faults, .. }: Case<'_>) -> Option<String> {
     let skipped = &timeline.faults.skipped;
     let count = skipped.len();
     if count == 0 {
@@ -78,7 +77,7 @@ pub(crate) fn remark(Case { history, timeline, faults, plan, .. }: Case<'_>) -> 
     let kinds = faults.iter().filter(|fault| skipped.contains(&fault.id)).map(|it| &*it.kind);
     let left_out =
         Vec::from_iter(kinds.filter(|kind| !was_injected(kind)).collect::<BTreeSet<_>>());
-    if !left_out.is_empty() && plan.is_some_and(|plan| plan.follows(RunRule::AwaitRecovery)) {
+    if !left_out.is_empty() {
         remark += &format!(", so the run had no {}", left_out.join(", "));
     }
     Some(remark)

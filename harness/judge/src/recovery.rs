@@ -6,38 +6,19 @@ use std::time::Duration;
 use danso_record::errors::is_refusal;
 use danso_record::notes::Phase;
 use danso_record::notes::recovery::{Attempts, QuietPeriod, Recovery, Reliability};
-use danso_vocab::stored::{IdleTime, Rules, RunPlan, RunRule};
+use danso_vocab::stored::IdleTime;
 use danso_vocab::{FaultId, Op, Value};
 
 use super::case::Case;
 use super::errors::quoted_counts;
 
-/// The kinds that were not tried, or that ended in errors until the deadline.
-pub(crate) fn missing(Case { history, faults, .. }: Case<'_>, plan: &RunPlan) -> Vec<String> {
-    let Some(Rules { deadline, .. }) = plan.rules_with(RunRule::RetryAfterHealing) else {
-        return Vec::new();
-    };
-    let Some(recovery) = Recovery::from_history(history) else {
-        let why = "the run ended before it had tried all operations again after the last fault";
-        return Vec::from_iter(faults.iter().any(|it| it.stop.is_some()).then(|| why.to_owned()));
-    };
-    if plan.follows(RunRule::JudgeRecovery) {
-        // These kinds have a finding of their own.
-        return Vec::new();
-    }
-    let failed = recovery.overall().filter(|(_, attempts)| attempts.has_only_errors());
-    let words = failed.map(|(f, attempts)| {
-        let last_ok = history.ops().filter(|op| op.is_ok() && op.f() == f).map(Op::inv_time).max();
-        let later = faults.iter().filter(|fault| fault.stop > last_ok);
-        let first = later.min_by_key(|fault| fault.start).map(|fault| fault.id);
-        format!(
-            "no {f} has succeeded since {}, nor within expect.deadline = {deadline:?} after the final \
-             reads{}",
-            since(first),
-            errors(attempts)
-        )
-    });
-    words.collect()
+/// A fault has healed, but nothing was tried again. What was tried and failed has its own finding.
+pub(crate) fn missing(Case { history, faults, .. }: Case<'_>, _: &Plan) -> Vec<String> {
+    let has_healed = faults.iter().any(|fault| fault.stop.is_some());
+    let why = "the run ended before it had tried all operations again after the last fault";
+    Vec::from_iter(
+        (has_healed && Recovery::from_history(history).is_none()).then(|| why.to_owned()),
+    )
 }
 
 /// The time from the end of the last fault until an operation had succeeded, and so had each kind at
@@ -72,13 +53,7 @@ pub(crate) fn duration(case: Case<'_>) -> Option<Duration> {
 
 /// The kinds of a valid run that did not succeed again, or only late.
 pub(crate) fn remarks(case: Case<'_>) -> Vec<String> {
-    let rules = case.plan.and_then(|plan| plan.rules_with(RunRule::JudgeRecovery));
-    let deadline = rules.map(|rules| rules.deadline);
-    let meaning = if rules.is_some_and(|rules| rules.include(RunRule::JudgeQuietPeriods)) {
-        "begins when all nodes are ready, and again when the load has ended"
-    } else {
-        "begins only when the load has ended and all nodes are ready"
-    };
+    let deadline = case.plan.map(|plan| plan.rules.deadline);
     let slow = deadline.zip(duration(case)).filter(|(deadline, took)| took > deadline);
     let slow = slow.map(|(deadline, took)| {
         let seconds = took.as_secs_f64();
@@ -88,7 +63,8 @@ pub(crate) fn remarks(case: Case<'_>) -> Vec<String> {
                  {seconds:.1} s"
             )
         } else {
-            format!("recovery took {seconds:.1} s; expect.deadline = {deadline:?} {meaning}")
+            format!("recovery took {seconds:.1} s; expect.deadline = {deadline:?} begins when all nodes \
+                 are ready, and again when the load has ended")
         }
     });
     let recovery = Recovery::from_history(case.history).unwrap_or_default();
@@ -106,7 +82,7 @@ pub(crate) fn remarks(case: Case<'_>) -> Vec<String> {
 
 /// Whether the closing operations began only at the deadline, as they may with `skip-idle`.
 fn has_waited_without_calls(case: Case<'_>) -> bool {
-    let rules = case.plan.and_then(RunPlan::rules);
+    let rules = case.plan.map(|plan| plan.rules);
     let Some((rules, closing)) = rules.zip(case.timeline.phase(Phase::Closing)) else {
         return false;
     };

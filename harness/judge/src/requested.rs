@@ -1,12 +1,13 @@
 //! Whether a run had the faults that its test asks for. Its plan may have only a part of them.
 
 use danso_record::fault_kind::is_outage;
-use danso_vocab::stored::{RequestedFaults, RunPlan};
+use danso_vocab::Plan;
+use danso_vocab::stored::RequestedFaults;
 
 use crate::case::{Begun, Case};
 
-pub(crate) fn missing(case: Case<'_>, plan: &RunPlan) -> Vec<String> {
-    let RequestedFaults { unmet, failover, .. } = plan.requested();
+pub(crate) fn missing(case: Case<'_>, plan: &Plan) -> Vec<String> {
+    let RequestedFaults { unmet, failover, .. } = &plan.requested;
     let mut missing: Vec<_> =
         unmet.iter().map(|why| format!("a requested fault was left out: {why}")).collect();
     if let Some(failover) = *failover {

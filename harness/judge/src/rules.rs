@@ -4,8 +4,7 @@ use danso_record::Finding;
 use danso_record::judgement::Cause::{Evidence, Missed, System, Test};
 use danso_record::judgement::{Cause, Doubt};
 use danso_record::notes::FailedRehearsal;
-use danso_vocab::Verdict;
-use danso_vocab::stored::RunPlan;
+use danso_vocab::{Plan, Verdict};
 
 use self::Method::{Adds, Changes, Coverage, Examines, FinalGaps, Gaps, RunGaps};
 use crate::case::Case;
@@ -13,7 +12,7 @@ use crate::examined::Examined;
 use crate::{
     availability, closing, connections, coverage, crashes, effects, late, no_recovery, outcomes,
     pairs, points, postponed, recovery, renames, requested, restarts, shared_mounts, syncs, system,
-    tested, unchanged, unchecked,
+    tested, unchanged, unchecked, unrecorded,
 };
 
 /// How a rule works, and to what it applies.
@@ -27,9 +26,9 @@ enum Method {
     /// It names what was not tested.
     Gaps(fn(Case<'_>) -> Vec<String>),
     /// The same, for runs only.
-    RunGaps(fn(Case<'_>, &RunPlan) -> Vec<String>),
+    RunGaps(fn(Case<'_>, &Plan) -> Vec<String>),
     /// The same, for runs that were not interrupted.
-    FinalGaps(fn(Case<'_>, &RunPlan) -> Vec<String>),
+    FinalGaps(fn(Case<'_>, &Plan) -> Vec<String>),
     /// It makes the finding `coverage` of all gaps.
     Coverage,
 }
@@ -61,6 +60,7 @@ const RULES: &[(&str, Cause, Method)] = &[
     ("postponed faults", Missed, RunGaps(postponed::missing)),
     ("proxies", Evidence, Gaps(connections::bypassed_proxies)),
     ("hosts", Test, RunGaps(|case, _| coverage::lost(case.timeline))),
+    (unrecorded::RULE, Evidence, RunGaps(unrecorded::missing)),
     ("load", Test, Coverage),
     ("shared mounts", Test, Changes(|case, all| shared_mounts::judge(case.timeline, all))),
 ];
@@ -72,7 +72,7 @@ fn annotate(case: Case<'_>, findings: &mut [Finding]) {
 }
 
 /// After a failed rehearsal no fault was to begin, and the rule "interruption" applies.
-fn missing_effects(case: Case<'_>, plan: &RunPlan) -> Vec<String> {
+fn missing_effects(case: Case<'_>, plan: &Plan) -> Vec<String> {
     match FailedRehearsal::from_history(case.history).and(case.interrupted) {
         Some(_) => Vec::new(),
         None => effects::missing(plan, case.faults),
@@ -100,7 +100,7 @@ pub(crate) fn apply(case: Case<'_>, mut findings: Vec<Finding>) -> Ruling {
     for (rule, cause, method) in RULES {
         let mut reported: Vec<_> =
             undecided(&findings).map(|finding| finding.reason.clone()).collect();
-        let earlier_gaps = gaps.len();
+        let (earlier_gaps, earlier_findings) = (gaps.len(), findings.len());
         let mut reasons = Vec::new();
         match (method, case.plan) {
             (Changes(change), _) => change(case, &mut findings),
@@ -124,6 +124,11 @@ pub(crate) fn apply(case: Case<'_>, mut findings: Vec<Finding>) -> Ruling {
                 }
                 findings.push(finding);
             }
+        }
+        if unrecorded::is_blind(case, rule) {
+            // It would blame the system for what the run did not record. Its anomalies stay.
+            gaps.truncate(earlier_gaps);
+            findings.extract_if(earlier_findings.., |it| it.verdict == Verdict::Unknown).count();
         }
         reasons.extend_from_slice(&gaps[earlier_gaps..]);
         let new = undecided(&findings).filter(|finding| !reported.contains(&finding.reason));
@@ -171,7 +176,16 @@ mod tests {
         let others = RULES.iter().filter(|rule| !has_remedy(rule)).map(|(rule, ..)| *rule);
         assert_eq!(
             Vec::from_iter(others),
-            ["unseen syncs", "availability", "recovery", "pairs", "hosts", "load", "shared mounts"]
+            [
+                "unseen syncs",
+                "availability",
+                "recovery",
+                "pairs",
+                "hosts",
+                "missing evidence",
+                "load",
+                "shared mounts"
+            ]
         );
     }
 

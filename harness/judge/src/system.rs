@@ -9,7 +9,7 @@ mod tests;
 
 use danso_record::Finding;
 use danso_record::stat::COMPARED;
-use danso_vocab::stored::{RunPlan, RunRule};
+use danso_vocab::Plan;
 use danso_workloads::custom;
 
 use crate::case::Case;
@@ -25,8 +25,8 @@ const MAX_LISTED: usize = 8;
 /// One finding for each kind of inspection that the plan asks for.
 pub(crate) fn examine(Case { history, plan, .. }: Case<'_>) -> Vec<Examined> {
     let Some(plan) = plan else { return Vec::new() };
-    let request = plan.inspection();
-    let deadline = plan.rules().unwrap_or_default().deadline;
+    let request = &plan.inspection;
+    let deadline = plan.rules.deadline;
     let judged = [
         (!request.checks.is_empty()).then(|| checks::judge(history, &request.checks, deadline)),
         (!request.logs_lack.is_empty()).then(|| logs::judge(history, &request.logs_lack)),
@@ -57,7 +57,6 @@ pub(crate) fn unchecked(
     let why = match (plan, of_results.peek()) {
         (Some(plan), _) if judges_results(plan) => return None,
         (Some(plan), None) if plan.workload.name == custom::NAME => NOTHING_CHECKS,
-        (Some(plan), _) if !plan.follows(RunRule::RequireCheckedResults) => return None,
         (_, Some(_)) => of_results.all(|finding| finding.stats.get(COMPARED) == Some(&0)).then(|| {
             if history.ops().any(|op| op.is_ok()) {
                 "no result was compared, since the model has none for the operations that succeeded: a \
@@ -72,8 +71,8 @@ pub(crate) fn unchecked(
 }
 
 /// Whether checks or assertions judge what the operations did.
-pub fn judges_results(plan: &RunPlan) -> bool {
-    let request = plan.inspection();
+pub fn judges_results(plan: &Plan) -> bool {
+    let request = &plan.inspection;
     !request.checks.is_empty() || request.assertions
 }
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 use danso_record::Anomaly;
 use danso_record::fault::RequiredEffect;
 use danso_vocab::event::note;
-use danso_vocab::plan::{Expect, LoadPlan, TargetPlan, WorkloadPlan};
+use danso_vocab::plan::{LoadPlan, TargetPlan, WorkloadPlan};
 use danso_vocab::results::FaultReport;
 use danso_vocab::{
     Call, Event, Fault, FaultId, Injection, IsolationLevels, Name, NodeId, Nodes, Note, Outcome,
@@ -19,38 +19,27 @@ use super::*;
 const OPS: &[Operation] = &[Operation::new("read", true), Operation::new("write", false)];
 
 pub(crate) fn plan(starts: Vec<Start>) -> Plan {
-    let fault = Fault {
-        kind: "kill".into(),
-        nodes: Nodes::These(vec![NodeId(1)]),
-        args: Value::from_entries([]),
-    };
+    let fault = Fault::new("kill", Nodes::These(vec![NodeId(1)]), Value::from_entries([]));
     let injection = |start| Injection {
         id: FaultId(0),
         fault: fault.clone(),
         start,
         lasts: Duration::from_secs(1),
     };
+    let target =
+        TargetPlan { name: "raft-kv".to_owned(), options: BTreeMap::new(), seeds: vec![1; 3] };
+    let workload = WorkloadPlan { name: "register".to_owned(), params: BTreeMap::new() };
+    let load = LoadPlan {
+        rate: None,
+        time: Duration::from_secs(5),
+        timeout: Duration::from_secs(1),
+        streams: vec![1],
+        resilience: Default::default(),
+    };
     Plan {
-        name: "x".to_owned(),
         seed: 1,
-        target: TargetPlan {
-            name: "raft-kv".to_owned(),
-            options: BTreeMap::new(),
-            seeds: vec![1; 3],
-        },
-        workload: WorkloadPlan { name: "register".to_owned(), params: BTreeMap::new() },
-        load: LoadPlan {
-            rate: None,
-            time: Duration::from_secs(5),
-            timeout: Duration::from_secs(1),
-            streams: vec![1],
-            resilience: Default::default(),
-        },
-        network: "auto".to_owned(),
-        ipv6: false,
         schedule: Schedule::new(starts.into_iter().map(injection).collect()),
-        left_out: Vec::new(),
-        expect: Expect::default(),
+        ..Plan::new("x", target, workload, load)
     }
 }
 

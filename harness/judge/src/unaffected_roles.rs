@@ -5,8 +5,7 @@ use std::collections::BTreeSet;
 
 use danso_record::NodeNames;
 use danso_record::fault::{RequiredEffect, is_action, is_generated};
-use danso_vocab::stored::{RunPlan, RunRule};
-use danso_vocab::{NodeId, Value};
+use danso_vocab::{NodeId, Plan, Value};
 
 use crate::case::Case;
 use crate::status::JudgedFault;
@@ -15,11 +14,11 @@ use crate::status::JudgedFault;
 const MAX_ROLES: usize = 4;
 
 /// What the reason of a valid run says about them: `db had no kill or pause`.
-pub(crate) fn remark(case: Case<'_>, plan: &RunPlan) -> Option<String> {
+pub(crate) fn remark(case: Case<'_>, plan: &Plan) -> Option<String> {
     let names = NodeNames::new(Some(plan));
     let mut roles: Vec<&str> = names.roles().iter().map(String::as_str).collect();
     roles.dedup();
-    if roles.len() < 2 || !plan.follows(RunRule::AwaitRecovery) {
+    if roles.len() < 2 {
         return None;
     }
     let named = plan.schedule.injections.iter().zip(case.faults).filter(|(injection, _)| {

@@ -3,7 +3,6 @@
 
 use danso_record::Finding;
 use danso_record::stat::ONLY_INITIAL_STATE;
-use danso_vocab::stored::RunRule;
 use danso_vocab::{Op, Value, Verdict};
 use danso_workloads::late;
 
@@ -11,7 +10,7 @@ use crate::case::Case;
 
 /// `others` are the findings of the checkers.
 pub(crate) fn judge(case: Case<'_>, others: &[Finding]) -> Option<Finding> {
-    let plan = case.plan.filter(|plan| plan.follows(RunRule::CompareReplicas))?;
+    let plan = case.plan?;
     let is_read = |op: &Op<'_>| case.ops.iter().any(|kind| kind.reads && kind.f == op.f());
     let succeeded = || case.history.ops().filter(|op| op.is_ok());
     let is_unchanged = others.iter().any(|finding| finding.stats.contains_key(ONLY_INITIAL_STATE))

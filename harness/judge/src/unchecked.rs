@@ -10,8 +10,8 @@ use std::time::Duration;
 use danso_record::fault_kind;
 use danso_record::notes::Phase;
 use danso_record::notes::recovery::Recovery;
-use danso_vocab::stored::{ErrorCode, RunPlan, RunRule};
-use danso_vocab::{Op, Time};
+use danso_vocab::stored::ErrorCode;
+use danso_vocab::{Op, Plan, Time};
 
 use super::case::Case;
 use super::errors::{quoted, quoted_counts};
@@ -24,11 +24,8 @@ const FORGING_FAULTS: [&str; 3] = ["bit-flip", "truncate", "disk-corruption"];
 /// A client may notice a fault or the end of a node this long before it is recorded.
 const RECORDING_DELAY: Duration = Duration::from_millis(250);
 
-fn with_error<'a>(case: Case<'a>, plan: &RunPlan, is: impl Fn(&str) -> bool) -> Vec<Op<'a>> {
-    match plan.rules_with(RunRule::RequireCheckedResults) {
-        Some(_) => case.history.ops().filter(|op| op.reason().is_some_and(&is)).collect(),
-        None => Vec::new(),
-    }
+fn with_error<'a>(case: Case<'a>, is: impl Fn(&str) -> bool) -> Vec<Op<'a>> {
+    case.history.ops().filter(|op| op.reason().is_some_and(&is)).collect()
 }
 
 fn overlaps(op: &Op<'_>, (from, to): (Time, Time)) -> bool {
@@ -36,7 +33,7 @@ fn overlaps(op: &Op<'_>, (from, to): (Time, Time)) -> bool {
 }
 
 /// The operations with a dropped result: those that a fault may explain, and the others.
-fn dropped<'a>(case: Case<'a>, plan: &RunPlan) -> (Vec<Op<'a>>, Vec<Op<'a>>) {
+fn dropped(case: Case<'_>) -> (Vec<Op<'_>>, Vec<Op<'_>>) {
     let of_faults =
         case.begun().into_iter().filter_map(|fault| match &*fault.injection.fault.kind {
             kind if FORGING_FAULTS.contains(&kind) => Some((fault.period.0, case.history.end())),
@@ -48,7 +45,7 @@ fn dropped<'a>(case: Case<'a>, plan: &RunPlan) -> (Vec<Op<'a>>, Vec<Op<'a>>) {
     let ends = events.filter(|event| event.what.is_end() && end.is_none_or(|end| event.time < end));
     let of_nodes = ends.map(|event| (event.time, event.time));
     let periods: Vec<_> = of_faults.chain(of_nodes).collect();
-    with_error(case, plan, ErrorCode::is_dropped_result).into_iter().partition(|op| {
+    with_error(case, ErrorCode::is_dropped_result).into_iter().partition(|op| {
         op.reason().is_some_and(|error| ErrorCode::BadResponse.is_code_of(error))
             && periods.iter().any(|period| overlaps(op, *period))
     })
@@ -61,12 +58,10 @@ fn subject(ops: &[Op<'_>]) -> Option<String> {
 }
 
 /// Answers of the system that could not be converted or recorded.
-pub(crate) fn dropped_results(case: Case<'_>, plan: &RunPlan) -> Vec<String> {
-    let (_, ops) = dropped(case, plan);
+pub(crate) fn dropped_results(case: Case<'_>, _: &Plan) -> Vec<String> {
+    let (_, ops) = dropped(case);
     let mut found = subject(&ops).map(|subject| (subject, quoted(ops.into_iter())));
-    if let Some(recovery) =
-        plan.rules_with(RunRule::RequireCheckedResults).and(Recovery::from_history(case.history))
-    {
+    if let Some(recovery) = Recovery::from_history(case.history) {
         let errors = recovery.overall().flat_map(|(_, attempts)| &attempts.errors);
         let errors = errors.filter(|(error, _)| ErrorCode::is_dropped_result(error));
         let errors = quoted_counts(errors.map(|(error, count)| (error.as_str(), *count)));
@@ -83,9 +78,9 @@ pub(crate) fn dropped_results(case: Case<'_>, plan: &RunPlan) -> Vec<String> {
 }
 
 /// Assertions of the client that failed before any fault. The others are warnings.
-pub(crate) fn failed_assertions(case: Case<'_>, plan: &RunPlan) -> Vec<String> {
+pub(crate) fn failed_assertions(case: Case<'_>, _: &Plan) -> Vec<String> {
     let faulty = case.begun().first().map(|fault| (fault.period.0, case.history.end()));
-    let mut ops = with_error(case, plan, |error| ErrorCode::AssertionFailed.is_code_of(error));
+    let mut ops = with_error(case, |error| ErrorCode::AssertionFailed.is_code_of(error));
     ops.retain(|op| faulty.is_none_or(|period| !overlaps(op, period)));
     Vec::from_iter(subject(&ops).map(|subject| {
         format!(
@@ -97,16 +92,16 @@ pub(crate) fn failed_assertions(case: Case<'_>, plan: &RunPlan) -> Vec<String> {
 }
 
 /// The operations that were still pending at the end: those that met a fault, and the others.
-fn pending<'a>(case: Case<'a>, plan: &RunPlan) -> (Vec<Op<'a>>, Vec<Op<'a>>) {
+fn pending(case: Case<'_>) -> (Vec<Op<'_>>, Vec<Op<'_>>) {
     let faults = case.begun();
-    let ops = with_error(case, plan, |error| ErrorCode::LoadEnded.is_code_of(error));
+    let ops = with_error(case, |error| ErrorCode::LoadEnded.is_code_of(error));
     ops.into_iter().partition(|op| faults.iter().any(|fault| overlaps(op, fault.period)))
 }
 
 /// Operations that no fault has touched, and whose effects the checks may have missed.
-pub(crate) fn abandoned(case: Case<'_>, plan: &RunPlan) -> Vec<String> {
-    let deadline = plan.rules().unwrap_or_default().deadline;
-    Vec::from_iter(subject(&pending(case, plan).1).map(|subject| {
+pub(crate) fn abandoned(case: Case<'_>, plan: &Plan) -> Vec<String> {
+    let deadline = plan.rules.deadline;
+    Vec::from_iter(subject(&pending(case).1).map(|subject| {
         format!(
             "{subject} had not ended within expect.deadline = {deadline:?} after the load: raise it"
         )
@@ -114,10 +109,10 @@ pub(crate) fn abandoned(case: Case<'_>, plan: &RunPlan) -> Vec<String> {
 }
 
 /// What a valid run has ignored because of its faults.
-pub(crate) fn remarks(case: Case<'_>, plan: &RunPlan) -> Vec<String> {
-    let cut = subject(&dropped(case, plan).0)
+pub(crate) fn remarks(case: Case<'_>) -> Vec<String> {
+    let cut = subject(&dropped(case).0)
         .map(|subject| format!("{subject} got an unreadable response, which a fault may explain"));
-    let pending = subject(&pending(case, plan).0)
-        .map(|subject| format!("{subject} met a fault and never ended"));
+    let pending =
+        subject(&pending(case).0).map(|subject| format!("{subject} met a fault and never ended"));
     cut.into_iter().chain(pending).collect()
 }

@@ -49,8 +49,6 @@ pub struct Convergence {
     pub has_real_time: bool,
     /// Whether it only tells a run to read again. It then counts a key as missing that is hard to decide.
     pub is_measuring: bool,
-    /// Whether it looks for replicas that differ and for refused writes before it searches.
-    pub replays: bool,
 }
 
 /// One check.
@@ -275,10 +273,8 @@ impl Checker for Convergence {
         let unread = objects.extract_if(.., |object| object.reads.is_empty());
         let unread = unread.filter(|object| object.writes.iter().any(|op| op.is_ok())).count();
         let inspected = self.inspect(&objects, limits).and_then(|inspected| {
-            if self.replays {
-                self.replay(&mut objects)?;
-            }
-            let is_initial = self.replays && self.shows_only_initial_state(history, reads)?;
+            self.replay(&mut objects)?;
+            let is_initial = self.shows_only_initial_state(history, reads)?;
             Ok((inspected, self.states(&answers)?, is_initial))
         });
         let ((chosen, is_void), states, is_initial) = match inspected {

@@ -5,7 +5,6 @@ mod after_ready;
 mod required;
 
 use danso_vocab::stored::args::{self, Args};
-use danso_vocab::stored::trigger::Trigger;
 use danso_vocab::{Fault, Injection, Schedule, Start, Value};
 
 pub use self::after_ready::{AFTER_READY, after_ready, set_after_ready};
@@ -103,5 +102,5 @@ pub fn may_restart_nodes(fault: &Fault) -> bool {
 }
 
 fn is_timed(injection: &Injection) -> bool {
-    matches!(injection.start, Start::At(_)) && Trigger::from_fault(&injection.fault).is_timed()
+    matches!(injection.start, Start::At(_)) && injection.fault.trigger.is_timed()
 }

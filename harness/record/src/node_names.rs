@@ -162,7 +162,7 @@ mod tests {
         let selected = |spare: &[&str]| {
             let spare = Value::List(spare.iter().map(|node| (*node).into()).collect());
             let args = Value::from_entries([("spare", spare)]);
-            names().selected(&Fault { kind: "kill".into(), nodes: Nodes::Primaries, args }, ",")
+            names().selected(&Fault::new("kill", Nodes::Primaries, args), ",")
         };
         assert_eq!(selected(&[]), "the current leaders");
         assert_eq!(selected(&["n3"]), "the current leaders among db");

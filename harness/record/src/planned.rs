@@ -3,7 +3,6 @@
 
 use std::time::Duration;
 
-use danso_vocab::stored::{IdleTime, RunOptions, RunPlan, RunRule};
 use danso_vocab::{Plan, Value};
 
 use crate::fault;
@@ -16,18 +15,9 @@ pub const TARGET_KINDS: [&str; 6] =
     ["process", "compose", "external", "ssh", "kubernetes", "maelstrom"];
 
 /// By how much the load may be extended while generated restarts wait for operations to work again.
-pub fn recovery_allowance(plan: &RunPlan) -> Duration {
-    match plan.rules_with(RunRule::AwaitRecovery) {
-        Some(rules) if plan.schedule.injections.iter().any(fault::begins_scenario) => {
-            rules.deadline
-        }
-        _ => Duration::ZERO,
-    }
-}
-
-/// What the run of a plan does with idle time.
-pub fn idle_time(plan: &Plan) -> IdleTime {
-    RunOptions::from_plan(plan).rules.unwrap_or_default().idle_time
+pub fn recovery_allowance(plan: &Plan) -> Duration {
+    let has_scenarios = plan.schedule.injections.iter().any(fault::begins_scenario);
+    if has_scenarios { plan.rules.deadline } else { Duration::ZERO }
 }
 
 /// The share of operations that must succeed, from 0 to 1, if the plan requires one.

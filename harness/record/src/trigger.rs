@@ -36,7 +36,7 @@ fn stage((label, when): (String, When)) -> String {
 /// The events at which `fault` begins: "once `down` is injected, before `fsync log` (occurrence
 /// 2)". `None` if it waits for none.
 pub fn awaited(fault: &Fault) -> Option<String> {
-    let Trigger { point, after, delay, .. } = Trigger::from_fault(fault);
+    let Trigger { point, after, delay, .. } = fault.trigger.clone();
     let follows = after.map(stage).map(|stage| match delay.is_zero() {
         false => format!("{} after {stage}", shown(&time(delay))),
         true => format!("once {stage}"),
@@ -66,7 +66,7 @@ pub fn awaited(fault: &Fault) -> Option<String> {
 
 /// What follows the length of `fault` in a line about it: its end, and its label.
 pub fn ending(fault: &Fault) -> String {
-    let Trigger { until, ends_load, label, .. } = Trigger::from_fault(fault);
+    let Trigger { until, ends_load, label, .. } = fault.trigger.clone();
     let until = until.map(|until| format!(" after {}", stage(until)));
     let ends_load = ends_load.then(|| ", then the load ends".to_owned());
     let label = label.map(|label| format!(" [{}]", clip(&label)));
@@ -75,7 +75,7 @@ pub fn ending(fault: &Fault) -> String {
 
 /// The nodes of a fault that selects them in relation to the source of its sequence.
 pub(crate) fn relative_nodes(fault: &Fault) -> Option<String> {
-    let Trigger { point, after, relative, .. } = Trigger::from_fault(fault);
+    let Trigger { point, after, relative, .. } = fault.trigger.clone();
     let source = match point {
         Some(_) => "the node that reaches the point".to_owned(),
         None => format!("the source of `{}`", clip(&after?.0)),

@@ -9,6 +9,7 @@ mod figure;
 pub mod json;
 pub mod jsonl;
 pub mod mark;
+pub(crate) mod nanos;
 pub(crate) mod number;
 pub mod plan;
 pub(crate) mod quota;
@@ -19,7 +20,7 @@ pub mod saga_row;
 pub mod spelling;
 pub mod traffic;
 
-/// The version of every format in this module.
+/// The version of every format in this module, except that of [`plan`].
 pub const FORMAT: u32 = 1;
 
 /// Why stored bytes could not be read.
@@ -50,6 +51,11 @@ impl ReadError {
     pub fn whole(message: String) -> Self {
         ReadError { line: 1, column: 1, message }
     }
+}
+
+/// Whether a field is left out of its file.
+pub(crate) fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
 }
 
 /// Rejects a format version that this danso does not know.

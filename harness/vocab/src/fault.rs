@@ -1,8 +1,10 @@
 //! [`Fault`], [`Injection`], [`Schedule`]: the faults of a run, drawn before it starts.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
+use crate::stored::trigger::{Relative, Trigger};
 use crate::{Name, NodeId, Time, Value};
 
 /// Identifies an injection within its run.
@@ -87,6 +89,33 @@ pub struct Fault {
     pub nodes: Nodes,
     /// Details of the kind; a map. A partition's `cut` lists directed links `[from to]`.
     pub args: Value,
+    /// What it waits for besides its time.
+    pub trigger: Trigger,
+}
+
+impl Fault {
+    /// One that waits only for its time.
+    pub fn new(kind: impl Into<Name>, nodes: Nodes, args: Value) -> Fault {
+        Fault { kind: kind.into(), nodes, args, trigger: Trigger::default() }
+    }
+
+    /// Gives it this trigger, without the parts that have no meaning for it.
+    pub fn set_trigger(&mut self, mut trigger: Trigger) {
+        if trigger.after.is_none() {
+            trigger.delay = Duration::ZERO;
+        }
+        if self.nodes != Nodes::Speaker {
+            trigger.relative = Relative::Source;
+        }
+        self.trigger = trigger;
+    }
+
+    /// Its arguments and those of its trigger, as the note of its injection has them.
+    pub fn all_args(&self) -> BTreeMap<String, Value> {
+        let mut args = self.args.map().cloned().unwrap_or_default();
+        args.extend(self.trigger.to_args());
+        args
+    }
 }
 
 /// When an injection begins.

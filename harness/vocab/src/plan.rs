@@ -1,8 +1,12 @@
 //! [`Plan`]: everything decided before a run, including every random choice.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use serde::{Deserialize, Serialize};
+
+use crate::codec::nanos;
+use crate::stored::{ChosenSettings, InspectionRequest, Observation, RequestedFaults, Rules};
 use crate::{Fault, Schedule, Value, Verdict};
 
 /// A complete plan. Stored as `plan.json` it suffices to repeat the run: the seed is kept for
@@ -29,9 +33,43 @@ pub struct Plan {
     pub left_out: Vec<String>,
     /// The expectations for a good run.
     pub expect: Expect,
+    /// How long the run waits for the system, and what it may assume of it.
+    pub rules: Rules,
+    /// What its test asks of the faults.
+    pub requested: RequestedFaults,
+    /// Its checks, log patterns and assertions.
+    pub inspection: InspectionRequest,
+    /// The values of `[settings]`.
+    pub settings: ChosenSettings,
+    /// Whether points are recorded even if no fault begins at one.
+    pub records_points: bool,
+    /// What its run observes. In a run folder, that is what the danso that made the run has observed.
+    pub observations: BTreeSet<Observation>,
 }
 
 impl Plan {
+    /// One without faults, checks or settings, and with the default expectations.
+    pub fn new(name: &str, target: TargetPlan, workload: WorkloadPlan, load: LoadPlan) -> Plan {
+        Plan {
+            name: name.to_owned(),
+            seed: 0,
+            target,
+            workload,
+            load,
+            network: "auto".to_owned(),
+            ipv6: false,
+            schedule: Schedule::default(),
+            left_out: Vec::new(),
+            expect: Expect::default(),
+            rules: Rules::default(),
+            requested: RequestedFaults::default(),
+            inspection: InspectionRequest::default(),
+            settings: ChosenSettings::default(),
+            records_points: false,
+            observations: Observation::all(),
+        }
+    }
+
     /// The system under test as its user calls it. For a target that a test file describes, this is
     /// the program that all nodes run, or else the name of the test.
     pub fn system(&self) -> String {
@@ -97,7 +135,8 @@ impl TargetPlan {
 }
 
 /// What clients do.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct WorkloadPlan {
     /// A registered workload's name.
     pub name: String,
@@ -106,38 +145,47 @@ pub struct WorkloadPlan {
 }
 
 /// The load.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct LoadPlan {
     /// Operations per second, all workers together; `None` is full speed.
     pub rate: Option<u32>,
     /// How long the load lasts; healing and closing operations come after it.
+    #[serde(rename = "time_ns", with = "nanos")]
     pub time: Duration,
     /// How long a client waits before it calls an operation `info`.
+    #[serde(rename = "timeout_ns", with = "nanos")]
     pub timeout: Duration,
     /// A seed for each worker's stream of calls. As many as there are workers.
     pub streams: Vec<u64>,
     /// What clients do when a node does not respond.
+    #[serde(default, skip_serializing_if = "crate::codec::is_default")]
     pub resilience: Resilience,
 }
 
 /// What clients do when a node does not respond: the patterns of client libraries, which are under
 /// test too. By default they do none of this.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct Resilience {
     /// The timeout of an attempt; `None` for that of the operation.
+    #[serde(rename = "attempt_ns", with = "nanos::optional")]
     pub attempt: Option<Duration>,
     /// How often a call is retried after an unsuccessful attempt. The system receives a retry as
     /// another call: one that is not idempotent may take effect twice.
     pub retries: u32,
     /// The pause before the second attempt; it doubles with each further one, and the actual pause
     /// is drawn between half of it and all of it.
+    #[serde(rename = "backoff_ns", with = "nanos")]
     pub backoff: Duration,
     /// The longest such pause.
+    #[serde(rename = "max_ns", with = "nanos")]
     pub most: Duration,
     /// After this many unsuccessful calls in a row, no worker calls the node for a while; 0 for
     /// never.
     pub breaker: u32,
     /// The length of that while.
+    #[serde(rename = "open_ns", with = "nanos")]
     pub open: Duration,
     /// The maximum of concurrent calls to one node, further ones are rejected; 0 for no limit.
     pub bulkhead: u32,
@@ -182,7 +230,3 @@ impl Default for Expect {
         Expect { verdict: Verdict::Valid, anomalies: Vec::new(), ok_rate: 0.8, min_ops: 1 }
     }
 }
-
-/// The former name of [`LoadPlan`].
-#[deprecated(note = "renamed to `LoadPlan`")]
-pub type Load = LoadPlan;

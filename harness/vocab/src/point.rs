@@ -24,8 +24,6 @@ pub const POINT_MISSED: &str = "point-missed";
 pub const VERSION: &str = "version";
 /// The argument of a fault that begins at a point.
 pub const ARG: &str = "point";
-/// The option of a plan's target that records points even if no fault begins at one.
-pub const OPTION: &str = "record-points";
 /// In the name of a `send` point or of a request: the role of a node that has none.
 pub const PEER: &str = "peer";
 /// In the name of a request: the clients of the workload, unless a role has this name.

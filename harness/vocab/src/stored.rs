@@ -7,8 +7,6 @@
 //!
 //! | working type | stored in |
 //! | --- | --- |
-//! | [`RunPlan`], [`RunOptions`] | the options of a plan's target |
-//! | [`trigger::Trigger`] | the arguments of a fault |
 //! | [`FaultStatus`] | the report of a fault |
 //! | [`RunFacts`] | the environment of results |
 //! | [`ErrorCode`] | the error of an operation |
@@ -19,9 +17,9 @@ mod facts;
 mod fault_status;
 mod field_row;
 mod inspection;
+mod observation;
 mod requested;
 mod rules;
-mod run_plan;
 mod settings;
 pub mod trigger;
 
@@ -30,7 +28,7 @@ pub use self::facts::{Expectation, RunFacts};
 pub use self::fault_status::FaultStatus;
 pub use self::field_row::FieldRow;
 pub use self::inspection::InspectionRequest;
+pub use self::observation::Observation;
 pub use self::requested::RequestedFaults;
-pub use self::rules::{IdleTime, Promise, Rules, RunRule};
-pub use self::run_plan::{OptionKind, RunOptions, RunPlan};
+pub use self::rules::{IdleTime, Promise, Rules};
 pub use self::settings::{ChosenSettings, SettingTemplate};

@@ -126,10 +126,11 @@ fn fault_arguments(record: &Record<'_>, fault: &FaultReport) -> Option<String> {
         .plan
         .and_then(|plan| plan.schedule.injections.iter().find(|i| i.id == fault.id))
         .map(|injection| &injection.fault);
-    let noted = || Some(injection(record, fault)?.args);
+    let noted = || Some(injection(record, fault)?.args.clone());
     let role = planned.and_then(|f| f.nodes.word().map(|_| record.names().selected(f, " ")));
-    let args = planned.map(|f| &f.args).filter(|args| !args.is_nil()).or_else(noted);
-    let parts: Vec<String> = role.into_iter().chain(args.map(arguments)).collect();
+    let args =
+        planned.filter(|f| !f.args.is_nil()).map(|f| Value::Map(f.all_args())).or_else(noted);
+    let parts: Vec<String> = role.into_iter().chain(args.as_ref().map(arguments)).collect();
     let parts = record.names().annotate(&parts.join("; "), &|_| false);
     (!parts.is_empty()).then(|| inert::clip(parts, 240))
 }

@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use danso_record::planned::check_name;
 use danso_record::{NodeNames, Record, inert};
-use danso_vocab::stored::{ChosenSettings, OptionKind, RunOptions};
+use danso_vocab::stored::{ChosenSettings, InspectionRequest};
 use danso_vocab::time::human;
 use danso_vocab::words::counted;
 use danso_vocab::{Fault, Injection, Plan, Start, Value};
@@ -41,6 +42,7 @@ pub(crate) fn render(record: &Record<'_>) -> Option<Html> {
         (settings(plan))
         (choices(&format!("Options of {target}"), &plan.target.options))
         (choices(&format!("Parameters of {workload}"), &plan.workload.params))
+        (choices("Checks", &checks(plan)))
         (schedule(plan))
         @if !plan.left_out.is_empty() {
             h3 { "Omitted from the plan" }
@@ -83,7 +85,7 @@ fn plan_summary(plan: &Plan) -> Vec<(String, String)> {
 
 /// The values that were chosen from the test's `[settings]`.
 fn settings(plan: &Plan) -> Html {
-    let ChosenSettings { choice, defaults, .. } = RunOptions::from_plan(plan).settings;
+    let ChosenSettings { choice, defaults, .. } = &plan.settings;
     let row = |(name, value): (&String, &Value)| {
         let default = defaults.get(name).filter(|default| *default != value);
         let default = default.map(|default| format!(" (default: {})", inert::clip(default, 200)));
@@ -97,13 +99,24 @@ fn settings(plan: &Plan) -> Html {
     }
 }
 
+/// What the run inspects besides the operations, by its name in the test file.
+fn checks(plan: &Plan) -> BTreeMap<String, Value> {
+    let InspectionRequest { checks, logs_lack, assertions, refusals, .. } = plan.inspection.clone();
+    let checks = checks.into_iter().enumerate();
+    let mut all: BTreeMap<_, _> = checks.map(|(at, check)| (check_name(&check, at), check)).collect();
+    all.extend((!logs_lack.is_empty()).then(|| ("expect.logs-lack".to_owned(), logs_lack.into())));
+    all.extend(assertions.then(|| ("expect.assertions".to_owned(), true.into())));
+    all.extend(refusals.map(|refusals| ("expect.refusals".to_owned(), refusals.into())));
+    all
+}
+
 /// Names and values that the user can change.
 fn choices(title: &str, chosen: &BTreeMap<String, Value>) -> Html {
     let row = |(name, value): (&String, &Value)| {
         let value = if value.is_nil() { "–".to_owned() } else { inert::clip(value, 200) };
         (inert::clip(name, 60), value)
     };
-    let rows: Vec<_> = chosen.iter().filter(|(name, _)| is_option(name)).map(row).collect();
+    let rows: Vec<_> = chosen.iter().map(row).collect();
     html! {
         @if !rows.is_empty() {
             details open[rows.len() <= MAX_EXPANDED_OPTIONS] {
@@ -112,13 +125,6 @@ fn choices(title: &str, chosen: &BTreeMap<String, Value>) -> Html {
             }
         }
     }
-}
-
-fn is_option(name: &str) -> bool {
-    !matches!(
-        OptionKind::from_name(name),
-        OptionKind::Rules | OptionKind::Settings | OptionKind::SettingsSource
-    )
 }
 
 /// A duration from the user's settings, so usually a round one.
@@ -152,7 +158,7 @@ fn schedule(plan: &Plan) -> Html {
 }
 
 fn row(Injection { id, fault, start, lasts }: &Injection, names: &NodeNames) -> Html {
-    let Fault { kind, args, .. } = fault;
+    let (kind, args) = (&fault.kind, Value::Map(fault.all_args()));
     html! {
         tr {
             th scope="row" { (id) }
@@ -170,7 +176,7 @@ fn row(Injection { id, fault, start, lasts }: &Injection, names: &NodeNames) -> 
                 }
             }) }
             td .num { (plain(*lasts)) }
-            td .prose { @if !args.is_nil() { (inert::clip(args, 160)) } }
+            td .prose { @if !fault.args.is_nil() { (inert::clip(args, 160)) } }
         }
     }
 }

@@ -91,7 +91,7 @@ pub(crate) fn poisoned(sharp: &str) -> Sample {
     plan.expect.anomalies = vec![text()];
     plan.schedule = Schedule::new(vec![Injection {
         id: FaultId(0),
-        fault: Fault { kind: text().into(), nodes: Nodes::Speaker, args: value() },
+        fault: Fault::new(text(), Nodes::Speaker, value()),
         start: Start::OnLog { from: Time::ZERO, text: text(), delay: std::time::Duration::ZERO },
         lasts: std::time::Duration::from_secs(1),
     }]);

@@ -10,7 +10,7 @@ use cluster::{Cluster, KEYS, KILL, MS, PARTITION, simulate};
 use danso_judge::explanation::explain;
 use danso_record::{Judgement, NodeLog, Record, released};
 use danso_vocab::event::note;
-use danso_vocab::plan::{Expect, LoadPlan, TargetPlan, WorkloadPlan};
+use danso_vocab::plan::{LoadPlan, TargetPlan, WorkloadPlan};
 use danso_vocab::results::FaultReport;
 use danso_vocab::{
     Anomaly, Fault, FaultId, Finding, History, Injection, NodeId, Nodes, Note, Plan, Results,
@@ -68,41 +68,34 @@ fn fault(id: u32, kind: &'static str, node: u16, window: (u64, u64), effect: &st
 fn plan(workers: usize) -> Plan {
     let injection = |kind: &'static str, node, (start, stop): (u64, u64)| Injection {
         id: FaultId(0),
-        fault: Fault {
-            kind: kind.into(),
-            nodes: Nodes::These(vec![NodeId(node)]),
-            args: Value::Nil,
-        },
+        fault: Fault::new(kind, Nodes::These(vec![NodeId(node)]), Value::Nil),
         start: Start::At(Time(start)),
         lasts: Duration::from_nanos(stop - start),
     };
+    let target = TargetPlan {
+        name: "raft-kv".to_owned(),
+        options: [("bug".to_owned(), "read-without-quorum".into())].into(),
+        seeds: vec![1, 2, 3],
+    };
+    let workload = WorkloadPlan {
+        name: "register".to_owned(),
+        params: [("keys".to_owned(), 4.into()), ("cas".to_owned(), 1.into())].into(),
+    };
+    let load = LoadPlan {
+        rate: Some(200),
+        time: Duration::from_secs(17),
+        timeout: Duration::from_secs(1),
+        streams: vec![9; workers],
+        resilience: Default::default(),
+    };
     Plan {
-        name: "register under partitions".to_owned(),
         seed: 8_214_365_907_112_233,
-        target: TargetPlan {
-            name: "raft-kv".to_owned(),
-            options: [("bug".to_owned(), "read-without-quorum".into())].into(),
-            seeds: vec![1, 2, 3],
-        },
-        workload: WorkloadPlan {
-            name: "register".to_owned(),
-            params: [("keys".to_owned(), 4.into()), ("cas".to_owned(), 1.into())].into(),
-        },
-        load: LoadPlan {
-            rate: Some(200),
-            time: Duration::from_secs(17),
-            timeout: Duration::from_secs(1),
-            streams: vec![9; workers],
-            resilience: Default::default(),
-        },
-        network: "auto".to_owned(),
-        ipv6: false,
         schedule: Schedule::new(vec![
             injection("partition", 1, PARTITION),
             injection("kill", 3, KILL),
         ]),
         left_out: vec!["clock-skew: needs CAP_SYS_TIME, which this machine does not grant".into()],
-        expect: Expect::default(),
+        ..Plan::new("register under partitions", target, workload, load)
     }
 }
 

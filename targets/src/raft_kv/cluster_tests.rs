@@ -74,6 +74,7 @@ impl Cluster {
             seed: u64::from(id.0),
             exe: "danso".into(),
             options: Arc::default(),
+            reports_assertions: false,
             network: network.clone(),
         };
         let mut cluster = Cluster {

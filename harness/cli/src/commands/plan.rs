@@ -10,7 +10,7 @@ use danso_record::trigger;
 use danso_runner::common::toml::as_toml;
 use danso_runner::plan::spec::Spec;
 use danso_runner::plan::{headline, lookup, planner};
-use danso_vocab::stored::{InspectionRequest, OptionKind, RunOptions, RunPlan};
+use danso_vocab::stored::InspectionRequest;
 use danso_vocab::{Fault, NodeId, Nodes, Plan, Start, Value, codec};
 
 use crate::commands::args::TestArgs;
@@ -47,7 +47,7 @@ pub(crate) fn plan(args: &PlanArgs) -> anyhow::Result<Exit> {
     }
     // The plan has only the path of a Compose file, so it does not show how that is translated.
     if plan.target.name == danso_adapters::compose::KIND.name {
-        for warning in &lookup::build_target(&RunPlan::new(&plan))?.warnings {
+        for warning in &lookup::build_target(&plan)?.warnings {
             say_on_stderr!("warning: {warning}");
         }
     }
@@ -75,10 +75,10 @@ fn described(plan: &Plan) -> Vec<String> {
         let shown = map.iter().filter(|(name, _)| !without.contains(&name.as_str()));
         shown.map(|(name, value)| format!("{name} = {}", as_toml(value))).collect()
     };
-    let mut options = plan.target.options.clone();
-    let hidden = [OptionKind::Inspection, OptionKind::Rules, OptionKind::SettingsSource];
-    options.retain(|name, _| !hidden.contains(&OptionKind::from_name(name)));
-    lines.extend(settings(&options, &["client", "dir", "actions"]));
+    lines.extend(settings(&plan.target.options, &["client", "dir", "actions"]));
+    if !plan.settings.choice.is_empty() {
+        lines.push(format!("settings = {}", as_toml(&Value::Map(plan.settings.choice.clone()))));
+    }
     let client = plan.target.options.get("client").and_then(Value::map).cloned();
     let client = client.unwrap_or_default();
     lines.extend(settings(&client, &["ops"]).into_iter().map(|line| format!("client.{line}")));
@@ -99,8 +99,7 @@ fn described(plan: &Plan) -> Vec<String> {
 
 /// The checks, and what the test looks for in logs and assertions.
 fn inspection(plan: &Plan) -> Vec<String> {
-    let InspectionRequest { checks, logs_lack, assertions, .. } =
-        RunOptions::from_plan(plan).inspection;
+    let InspectionRequest { checks, logs_lack, assertions, .. } = plan.inspection.clone();
     let checks = checks.iter().map(|check| format!("check = {}", as_toml(check)));
     let logs = Some(logs_lack).filter(|patterns| !patterns.is_empty());
     let logs = logs.map(|patterns| format!("expect.logs-lack = {}", as_toml(&patterns.into())));

@@ -20,7 +20,7 @@ use danso_runner::run::launch::{FinishedRun, Launch};
 use danso_runner::run::live_check::LiveCheck;
 use danso_sandbox::network::{self, Ability, Choice};
 use danso_vocab::point::{self, PointTable};
-use danso_vocab::stored::{IdleTime, RunOptions};
+use danso_vocab::stored::IdleTime;
 use danso_vocab::{NodeId, Plan, Verdict, codec};
 
 use crate::commands::args::{LimitArgs, TestArgs};
@@ -185,13 +185,9 @@ fn plan(args: &TestOptions) -> anyhow::Result<(Plan, Vec<(String, String)>)> {
         }
         let bytes = std::fs::read(&args.test).map_err(|e| usage(format!("{}: {e}", args.test)))?;
         let mut plan =
-            codec::plan::read(&bytes).map_err(|e| usage(format!("{}: {e}", args.test)))?;
+            danso_migrate::plan(&bytes).map_err(|e| usage(format!("{}: {e}", args.test)))?;
         if waits {
-            RunOptions::edit(&mut plan.target.options, |options| {
-                if let Some(rules) = &mut options.rules {
-                    rules.idle_time = IdleTime::Awaited;
-                }
-            });
+            plan.rules.idle_time = IdleTime::Awaited;
         }
         return Ok((plan, Vec::new()));
     }

@@ -24,7 +24,6 @@ use danso_runner::shrink::history::{ShrunkHistory, small};
 use danso_runner::shrink::rerun::{self, RerunOptions};
 use danso_runner::shrink::summary::ShrinkRequest;
 use danso_vocab::certificate::Certifier;
-use danso_vocab::stored::RunPlan;
 use danso_vocab::words::counted;
 use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Value, Verdict};
 use serde_json::json;
@@ -254,7 +253,7 @@ fn load_with_sagas(
     let plan =
         loaded.plan.as_ref().filter(|plan| plan.workload.name == danso_workloads::saga::NAME);
     let table = plan
-        .map(|plan| load::effects::table(&danso_judge::plan::saga::params(&RunPlan::new(plan))))
+        .map(|plan| load::effects::table(&danso_judge::plan::saga::params(plan)))
         .transpose()?;
     Ok((loaded, table.map(TableChecker::for_runs)))
 }

@@ -168,7 +168,7 @@ impl Runs {
     pub(super) fn plan(&self, place: &RelativePath) -> Result<Plan, String> {
         let bytes = self.root.read(&place.join("plan.json"), MAX_FILE_BYTES);
         let bytes = bytes.map_err(|e| format!("plan.json cannot be read: {e}"))?;
-        codec::plan::read(&bytes)
+        danso_migrate::plan(&bytes)
             .map_err(|e| format!("plan.json:{}:{}: {}", e.line, e.column, e.message))
     }
 

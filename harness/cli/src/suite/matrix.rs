@@ -13,7 +13,6 @@ use danso_runner::plan::options::TestOptions;
 use danso_runner::plan::spec::{Spec, is_test_file, no_such};
 use danso_runner::plan::{lookup, planner};
 use danso_vocab::Plan;
-use danso_vocab::stored::RunPlan;
 
 use super::cases::{TestCase, drawn_seed};
 use super::file::{FaultChoice, Seeds, SuiteFile, TestEntry, TestSettings};
@@ -408,7 +407,7 @@ fn planned(of: &Combination, case: TestCase, plan: &Plan) -> TestCase {
         faults: if faults.is_empty() { "none".to_owned() } else { faults },
         expected: expectation::wanted(plan),
         load: case.hunt.unwrap_or(plan.load.time),
-        extra_closing_time: danso_runner::plan::closing::extra_time(&RunPlan::new(plan)),
+        extra_closing_time: danso_runner::plan::closing::extra_time(plan),
         kinds,
         ..case
     }

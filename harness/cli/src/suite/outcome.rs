@@ -10,10 +10,9 @@ use danso_vocab::{Verdict, codec};
 
 /// The record of a try, from the result of its child; `root` is the folder of the suite.
 pub(super) fn tried(ended: &ChildResult, root: &Path) -> Try {
-    let plan = ended
-        .folder
-        .as_ref()
-        .and_then(|folder| codec::plan::read(&std::fs::read(folder.join("plan.json")).ok()?).ok());
+    let plan = ended.folder.as_ref().and_then(|folder| {
+        danso_migrate::plan(&std::fs::read(folder.join("plan.json")).ok()?).ok()
+    });
     let (outcome, reason) = match (&plan, &ended.judgement) {
         (Some(plan), Some(judgement)) if ended.code == Some(code(judgement.verdict)) => {
             judged(plan, judgement, ended.cut)

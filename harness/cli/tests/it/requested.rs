@@ -6,16 +6,16 @@ use danso_engine::nemesis::is_outage;
 use danso_runner::plan::options::TestOptions;
 use danso_runner::plan::planner;
 use danso_runner::plan::spec::Spec;
-use danso_vocab::stored::RunPlan;
+use danso_vocab::Plan;
 
 use crate::harness::{danso, shell, turn};
 
 /// The plans of `raft-kv` with these settings and several seeds.
-fn plans(sets: &[&str]) -> Vec<RunPlan> {
+fn plans(sets: &[&str]) -> Vec<Plan> {
     let set = sets.iter().map(ToString::to_string).collect();
     let options = TestOptions { test: "raft-kv".to_owned(), set, ..TestOptions::default() };
     let spec = Spec::from_options(&options).unwrap();
-    (0..20).map(|seed| RunPlan::new(&planner::draw(&spec, seed).unwrap())).collect()
+    (0..20).map(|seed| planner::draw(&spec, seed).unwrap()).collect()
 }
 
 #[test]
@@ -33,7 +33,7 @@ fn every_named_kind_is_planned() {
 fn a_dropped_repetition_is_only_listed() {
     let kills = "fault=[{ kind = 'kill', args = { at = ['1s', '20s'], for = '1s' } }]";
     let plan = &plans(&[kills, "schedule={ storm = '5s', recover = '1m' }"])[0];
-    assert_eq!((plan.left_out.len(), plan.requested().unmet.len()), (1, 0));
+    assert_eq!((plan.left_out.len(), plan.requested.unmet.len()), (1, 0));
 }
 
 #[test]
@@ -50,7 +50,7 @@ fn one_outage_outlasts_the_failover_if_it_fits() {
                 plan.schedule.injections.iter().filter(|it| is_outage(&it.fault.kind));
             assert_eq!(outages.any(|it| it.lasts > Duration::from_secs(40)), outlasts, "{setting}");
             assert_eq!(plan.load.time.as_secs(), load, "{setting}");
-            assert_eq!(plan.requested().unmet.is_empty(), is_met, "{setting}: {:?}", plan.left_out);
+            assert_eq!(plan.requested.unmet.is_empty(), is_met, "{setting}: {:?}", plan.left_out);
         }
     }
 }

@@ -10,8 +10,7 @@ use danso_sandbox::disk::{DiskKind, PageCache};
 use danso_sandbox::network::{Ability, Party};
 use danso_sandbox::points::{Equipment, Peers, Points, Requests};
 use danso_vocab::point::Point;
-use danso_vocab::stored::RunOptions;
-use danso_vocab::stored::trigger::{AtPoint, Trigger};
+use danso_vocab::stored::trigger::AtPoint;
 use danso_vocab::{Event, NodeId, Note, Plan, point, warning};
 
 use super::Cluster;
@@ -30,10 +29,10 @@ impl Cluster {
         has_pairs: bool,
         recorder: &Arc<Recorder>,
     ) -> Result<Option<Note>, String> {
-        let triggers = plan.schedule.injections.iter().map(|it| Trigger::from_fault(&it.fault));
-        let (at_requests, at_system_calls): (Vec<_>, Vec<_>) =
-            triggers.filter_map(|trigger| trigger.point).partition(|at| at.is_request);
-        let records_all = RunOptions::from_plan(plan).records_points;
+        let points =
+            plan.schedule.injections.iter().filter_map(|it| it.fault.trigger.point.clone());
+        let (at_requests, at_system_calls): (Vec<_>, Vec<_>) = points.partition(|at| at.is_request);
+        let records_all = plan.records_points;
         let warning = self.intercept(records_all, !at_system_calls.is_empty(), recorder)?;
         self.set_page_cache()?;
         let can_decode = self.network.backend().can(Ability::Calls);

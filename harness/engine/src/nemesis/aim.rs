@@ -36,10 +36,8 @@ mod tests {
 
     #[test]
     fn only_faults_of_nodes_can_affect_others() {
-        let fault = |kind: &'static str| Fault {
-            kind: kind.into(),
-            nodes: Nodes::These(vec![NodeId(1)]),
-            args: Value::from_entries([]),
+        let fault = |kind: &'static str| {
+            Fault::new(kind, Nodes::These(vec![NodeId(1)]), Value::from_entries([]))
         };
         let mut kill = fault("kill");
         assert!(aim(&mut kill, &Nodes::Primaries, NodeId(2)));

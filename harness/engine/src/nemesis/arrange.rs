@@ -8,7 +8,7 @@ use danso_record::fault_kind;
 use danso_vocab::{Fault, Injection, NodeId, Nodes, Schedule, Start, Time};
 
 use super::style::Style;
-use super::{DrawContext, Impairs, Trigger, find, is_action, quorum};
+use super::{DrawContext, Impairs, find, is_action, quorum};
 use crate::target::need::Need;
 
 /// Faults that correct systems tolerate only one at a time: a change of the members needs those that
@@ -171,10 +171,7 @@ pub(super) fn find_conflict(
 /// nodes for links to carry anything.
 fn interfere(one: &Fault, other: &Fault, members: usize) -> bool {
     let impairs = |f: &Fault| find(&f.kind).map_or(Impairs::Nodes, |n| n.impairs(f));
-    let needs = |f: &Fault| {
-        let args = f.args.map().cloned().unwrap_or_default();
-        find(&f.kind).map(|n| n.needs(&args)).unwrap_or_default()
-    };
+    let needs = |f: &Fault| find(&f.kind).map(|n| n.needs(&f.all_args())).unwrap_or_default();
     let of_links = |f: &Fault| needs(f).iter().any(|n| matches!(n, Need::Link(_)));
     let takes = |f: &Fault| matches!(impairs(f), Impairs::Nodes | Impairs::OneAtATime);
     // A wrong clock is observed whether or not the node is busy.
@@ -206,7 +203,7 @@ fn interfere(one: &Fault, other: &Fault, members: usize) -> bool {
 
 /// Whether the window of an injection is known in advance.
 fn is_timed(injection: &Injection) -> bool {
-    matches!(injection.start, Start::At(_)) && Trigger::from_fault(&injection.fault).is_timed()
+    matches!(injection.start, Start::At(_)) && injection.fault.trigger.is_timed()
 }
 
 pub(super) fn impairs(injection: &Injection) -> Impairs {

@@ -113,7 +113,7 @@ mod tests {
 
     fn fault(nodes: Nodes, cut: &[[&str; 2]]) -> Fault {
         let cut = cut.iter().map(|[a, b]| [*a, *b].into()).collect();
-        Fault { kind: "x".into(), nodes, args: Value::from_entries([("cut", Value::List(cut))]) }
+        Fault::new("x", nodes, Value::from_entries([("cut", Value::List(cut))]))
     }
 
     fn holds(count: u16, faults: &[(Fault, Impairs)]) -> bool {
@@ -184,7 +184,7 @@ mod tests {
             let name = |node: u16| NodeId(node + 1).to_string();
             let links: Vec<_> = cuts.iter().map(|(a, b)| [name(*a), name(*b)].into()).collect();
             let args = Value::from_entries([("cut", Value::List(links))]);
-            let cut = Fault { kind: "x".into(), nodes: these(&[1]), args };
+            let cut = Fault::new("x", these(&[1]), args);
             let hit: Vec<u16> = down.iter().map(|node| node + 1).collect();
             let mut faults = vec![(cut, Impairs::Links), (fault(these(&hit), &[]), Impairs::Nodes)];
             faults.resize(2 + unknown, (fault(Nodes::Primaries, &[]), Impairs::Nodes));
@@ -211,7 +211,7 @@ mod tests {
         let name = |rng: &mut Rng| NodeId(rng.between(1, 101) as u16).to_string();
         let links = (0..160).map(|_| [name(&mut rng), name(&mut rng)].into()).collect();
         let args = Value::from_entries([("cut", Value::List(links))]);
-        let cut = Fault { kind: "x".into(), nodes: these(&[1]), args };
+        let cut = Fault::new("x", these(&[1]), args);
         holds(101, &[(cut, Impairs::Links)]);
     }
 }

@@ -64,7 +64,7 @@ pub(super) fn draw_fault(
         let drawn = draw_watched(selector, inherits_source, context, rng);
         *selector = drawn.map_err(|why| format!("{REACHED_BY}: {why}"))?;
     }
-    trigger.store(&mut fault);
+    fault.set_trigger(trigger);
     Ok(fault)
 }
 
@@ -99,10 +99,9 @@ pub(crate) fn selecting(
     members: &[NodeId],
     roles: &Roles,
 ) -> Result<Fault, String> {
-    let mut fault =
-        Fault { kind: REACHED_BY.into(), nodes: Nodes::Speaker, args: Value::from_entries([]) };
+    let mut fault = Fault::new(REACHED_BY, Nodes::Speaker, Value::from_entries([]));
     if let Some(relative) = Trigger::default().relative_in(Some(selector)) {
-        Trigger { relative, ..Trigger::default() }.store(&mut fault);
+        fault.set_trigger(Trigger { relative, ..Trigger::default() });
     } else {
         let mut pool = Pool::new(members, roles);
         fault.nodes = pool.select(Some(selector), "all", &mut Rng::new(0))?;
@@ -117,8 +116,7 @@ pub(super) fn complete_times(injections: &mut [Injection], args: &BTreeMap<Strin
     let mut starts: Vec<_> = injections.iter().map(|i| i.start.earliest()).collect();
     starts.sort();
     for injection in injections {
-        let mut trigger = Trigger::from_fault(&injection.fault);
-        let Some(at) = &mut trigger.point else { return };
+        let Some(at) = &mut injection.fault.trigger.point else { return };
         let start = injection.start.earliest();
         let next = starts.get(starts.partition_point(|other| *other <= start));
         at.armed_for = at.armed_for.or(next.map(|next| *next - start));
@@ -126,6 +124,5 @@ pub(super) fn complete_times(injections: &mut [Injection], args: &BTreeMap<Strin
             let given = if args.contains_key("for") { injection.lasts } else { Duration::ZERO };
             injection.lasts = given + std::mem::take(&mut at.hold);
         }
-        trigger.store(&mut injection.fault);
     }
 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use danso_vocab::suggest::no_such;
 use danso_vocab::{Injection, Start};
 
-use super::trigger::{Trigger, When};
+use super::trigger::When;
 
 /// Joins the injections of each request of a test. A follow-up is repeated for each injection of
 /// the request that it follows; their labels are then numbered.
@@ -13,7 +13,7 @@ use super::trigger::{Trigger, When};
 /// # Errors
 /// The index of a request whose labels are unknown, ambiguous or circular, and why.
 pub fn link(mut requests: Vec<Vec<Injection>>) -> Result<Vec<Injection>, (usize, String)> {
-    let first = |all: &Vec<Injection>| all.first().map(|first| Trigger::from_fault(&first.fault));
+    let first = |all: &Vec<Injection>| all.first().map(|first| first.fault.trigger.clone());
     let triggers: Vec<_> = requests.iter().map(|all| first(all).unwrap_or_default()).collect();
     let mut labels = BTreeMap::new();
     for (i, label) in triggers.iter().enumerate().filter_map(|(i, t)| Some((i, t.label.as_ref()?)))
@@ -92,14 +92,13 @@ pub fn link(mut requests: Vec<Vec<Injection>>) -> Result<Vec<Injection>, (usize,
 fn number(injections: &mut [Injection], numbers_until: bool) {
     let count = injections.len();
     for (number, injection) in (1..).zip(injections) {
-        let mut trigger = Trigger::from_fault(&injection.fault);
+        let trigger = &mut injection.fault.trigger;
         let after = trigger.after.as_mut().map(|(label, _)| label);
         let until = trigger.until.as_mut().filter(|_| numbers_until).map(|(label, _)| label);
         for label in [trigger.label.as_mut(), after, until].into_iter().flatten() {
             *label += &format!("#{number}");
         }
         trigger.ends_load &= number == count;
-        trigger.store(&mut injection.fault);
     }
 }
 
@@ -110,11 +109,10 @@ pub fn drop_orphans(injections: &mut Vec<Injection>) {
     // Each round settles one more step of every sequence.
     for _ in 0..=injections.len() {
         let before = injections.clone();
-        let labelled =
-            |i: &Injection| Some((Trigger::from_fault(&i.fault).label?, i.start.earliest()));
+        let labelled = |i: &Injection| Some((i.fault.trigger.label.clone()?, i.start.earliest()));
         let starts: BTreeMap<_, _> = injections.iter().filter_map(labelled).collect();
         injections.retain_mut(|injection| {
-            let mut trigger = Trigger::from_fault(&injection.fault);
+            let mut trigger = injection.fault.trigger.clone();
             if trigger.is_timed() {
                 return true;
             }
@@ -128,7 +126,7 @@ pub fn drop_orphans(injections: &mut Vec<Injection>) {
                     None => return false,
                 }
             }
-            trigger.store(&mut injection.fault);
+            injection.fault.set_trigger(trigger);
             true
         });
         if *injections == before {
@@ -139,12 +137,10 @@ pub fn drop_orphans(injections: &mut Vec<Injection>) {
 
 /// Removes the labels to which no injection refers.
 pub fn drop_unused_labels(injections: &mut [Injection]) {
-    let triggers: Vec<_> = injections.iter().map(|i| Trigger::from_fault(&i.fault)).collect();
-    let stages = triggers.iter().flat_map(|trigger| [&trigger.after, &trigger.until]).flatten();
-    let used: BTreeSet<_> = stages.map(|(label, _)| label).collect();
-    for (injection, trigger) in injections.iter_mut().zip(&triggers) {
-        if trigger.label.as_ref().is_some_and(|label| !used.contains(label)) {
-            Trigger { label: None, ..trigger.clone() }.store(&mut injection.fault);
-        }
+    let triggers = injections.iter().map(|injection| &injection.fault.trigger);
+    let stages = triggers.flat_map(|trigger| [&trigger.after, &trigger.until]).flatten();
+    let used: BTreeSet<_> = stages.map(|(label, _)| label.clone()).collect();
+    for injection in injections {
+        injection.fault.trigger.label.take_if(|label| !used.contains(label));
     }
 }

@@ -16,8 +16,7 @@ use std::time::Duration;
 
 use danso_record::notes::recovery::{Attempts, IN_A_ROW, Kind};
 use danso_sandbox::task::lock;
-use danso_vocab::stored::RunPlan;
-use danso_vocab::{NodeId, Time, Value};
+use danso_vocab::{NodeId, Plan, Time, Value};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
@@ -255,7 +254,7 @@ impl Controller {
 
 /// How long the phase may continue after its deadline. If all operations time out, a single worker
 /// needs that time for its pending operation, and until it has drawn one kind three times.
-pub fn max_overtime(plan: &RunPlan) -> Duration {
+pub fn max_overtime(plan: &Plan) -> Duration {
     plan.load.timeout.saturating_mul(OVERTIME_OPERATIONS).saturating_add(DRAIN_TIMEOUT)
 }
 

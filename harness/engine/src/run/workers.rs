@@ -49,7 +49,7 @@ impl Controller {
             retry_policy: self.retry_policy.clone(),
             reads: Arc::new(self.setup.reads.clone()),
             identify: self.setup.identify.clone(),
-            inspection: Arc::new(self.plan.inspection().clone()),
+            inspection: Arc::new(self.plan.inspection.clone()),
             reopens_clients: self.setup.target.clients.are_programs()
                 || self.setup.connect.is_some(),
             spellings: self.setup.records_spellings.then(Arc::default),

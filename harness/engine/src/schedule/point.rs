@@ -14,7 +14,7 @@ use tokio::time::{Instant, sleep};
 
 use super::resolve::{peers, resolve_nodes};
 use super::{InjectionContext, until};
-use crate::nemesis::{self, AtPoint, Nemesis, Relative, Trigger, When};
+use crate::nemesis::{self, AtPoint, Nemesis, Relative, When};
 
 /// How long the point of a follow-up is armed by default.
 const FOLLOW_UP_ARMED_FOR: Duration = Duration::from_secs(10);
@@ -151,8 +151,7 @@ impl InjectionContext {
         // A fault of a client's message leaves the node at the other end alone.
         let is_of_client = nemesis::find(&fault.kind).is_some_and(Nemesis::needs_point)
             && cluster.points.requests().is_some_and(|requests| requests.is_of_clients(&point));
-        let affects_source =
-            selected.nodes.is_none() && Trigger::from_fault(fault).relative == Relative::Source;
+        let affects_source = selected.nodes.is_none() && fault.trigger.relative == Relative::Source;
         if affects_source && !is_of_client {
             let spared = nemesis::spared(fault);
             selected.watched.retain(|node| !spared.contains(node));

@@ -11,7 +11,7 @@ use danso_vocab::{Fault, NodeId, Nodes};
 use tokio::time::{Instant, timeout_at};
 
 use crate::cluster::Cluster;
-use crate::nemesis::{self, Relative, Trigger};
+use crate::nemesis::{self, Relative};
 use crate::poll::Poll;
 
 /// How often the leader is queried while none is found.
@@ -84,7 +84,7 @@ pub(super) async fn resolve_nodes(
             let source = source.ok_or(
                 "nodes = \"log-source\" needs a fault that begins on a log line: add on = \"…\"",
             )?;
-            let mut nodes = source.select(Trigger::from_fault(fault).relative, cluster);
+            let mut nodes = source.select(fault.trigger.relative, cluster);
             let spared = nemesis::spared(fault);
             nodes.retain(|node| !spared.contains(node));
             Ok(nodes)

@@ -13,6 +13,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use danso_vocab::Fault;
 use danso_vocab::{NodeId, Schedule};
 use futures_util::future::join_all;
 use tokio::sync::watch;
@@ -99,19 +100,16 @@ impl Step {
 
 impl Sequences {
     pub(crate) fn new(schedule: &Schedule) -> Sequences {
-        let step = |fault| {
-            let trigger = Trigger::try_from_fault(fault);
-            Step {
-                error: trigger.as_ref().err().cloned(),
-                trigger: trigger.unwrap_or_default(),
-                after_ops: after_ops(fault),
-                follows: None,
-                until: None,
-                follow_ups: Vec::new(),
-                awaited_ready: false,
-                progress: watch::Sender::default(),
-                injected: OnceLock::new(),
-            }
+        let step = |fault: &Fault| Step {
+            error: None,
+            trigger: fault.trigger.clone(),
+            after_ops: after_ops(fault),
+            follows: None,
+            until: None,
+            follow_ups: Vec::new(),
+            awaited_ready: false,
+            progress: watch::Sender::default(),
+            injected: OnceLock::new(),
         };
         let mut steps: Vec<_> = schedule.injections.iter().map(|i| step(&i.fault)).collect();
         let labelled =

@@ -21,8 +21,7 @@ use danso_record::notes::recovery::AwaitedOperation;
 use danso_record::notes::{Recorded, RunNote};
 use danso_record::planned::recovery_allowance;
 use danso_sandbox::task::lock;
-use danso_vocab::stored::RunPlan;
-use danso_vocab::{Event, Injection};
+use danso_vocab::{Event, Injection, Plan};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until, timeout};
 
@@ -51,7 +50,7 @@ pub(crate) struct Timetable {
 struct MissedDeadline;
 
 impl Timetable {
-    pub(crate) fn new(plan: &RunPlan) -> Timetable {
+    pub(crate) fn new(plan: &Plan) -> Timetable {
         let (schedule, load) = (&plan.schedule, plan.load.time);
         let awaits_nodes = awaits_nodes(schedule);
         let is_movable = |(_, it): &(usize, Injection)| {

@@ -31,6 +31,9 @@ pub struct Member {
     pub exe: PathBuf,
     /// The target's options.
     pub options: Arc<BTreeMap<String, Value>>,
+    /// Whether danso reads the assertions that it reports.
+    #[doc(hidden)]
+    pub reports_assertions: bool,
     /// The network it belongs to.
     pub network: Arc<dyn Network>,
 }

@@ -13,8 +13,8 @@ use danso_engine::target::parts::TargetParts;
 use danso_engine::target::{NodeCommand, Target};
 use danso_import::jsonl;
 use danso_sandbox::network::{self, Backend, Choice, Spec};
-use danso_vocab::plan::{Expect, LoadPlan, TargetPlan, WorkloadPlan};
-use danso_vocab::stored::{Rules, RunOptions, RunPlan};
+use danso_vocab::plan::{LoadPlan, TargetPlan, WorkloadPlan};
+use danso_vocab::stored::Rules;
 use danso_vocab::{Call, Generator, History, NodeId, Plan, Rng, Schedule, Step, Value};
 
 /// How long runs wait for pending operations and for recovery.
@@ -58,7 +58,7 @@ pub(crate) struct Run<'a> {
 }
 
 impl Run<'_> {
-    pub(crate) fn plan(&self) -> RunPlan {
+    pub(crate) fn plan(&self) -> Plan {
         let nodes = NodeId::all(3);
         let capabilities = Capabilities::new(Backend::None, true, Vec::new());
         let context = DrawContext { nodes: &nodes, capabilities: &capabilities, load: self.time };
@@ -69,28 +69,26 @@ impl Run<'_> {
             injections.extend(draw(&request, &context, &mut Rng::new(self.seed)).unwrap());
         }
         let rules = Rules { deadline: DEADLINE, ..Rules::default() };
-        RunPlan::new(&Plan {
+        let target = TargetPlan {
             name: self.name.to_owned(),
+            options: Default::default(),
+            seeds: vec![1, 2, 3],
+        };
+        let workload = WorkloadPlan { name: "none".to_owned(), params: Default::default() };
+        let load = LoadPlan {
+            rate: None,
+            time: self.time,
+            timeout: self.timeout,
+            streams: (1..=self.workers).collect(),
+            resilience: Default::default(),
+        };
+        Plan {
             seed: 1,
-            target: TargetPlan {
-                name: self.name.to_owned(),
-                options: RunOptions { rules: Some(rules), ..RunOptions::default() }.into_stored(),
-                seeds: vec![1, 2, 3],
-            },
-            workload: WorkloadPlan { name: "none".to_owned(), params: Default::default() },
-            load: LoadPlan {
-                rate: None,
-                time: self.time,
-                timeout: self.timeout,
-                streams: (1..=self.workers).collect(),
-                resilience: Default::default(),
-            },
             network: "none".to_owned(),
-            ipv6: false,
             schedule: Schedule::new(injections),
-            left_out: Vec::new(),
-            expect: Expect::default(),
-        })
+            rules,
+            ..Plan::new(self.name, target, workload, load)
+        }
     }
 
     pub(crate) fn setup(&self, run_dir: &RunDir, target: impl Target + 'static) -> Setup {

@@ -83,6 +83,7 @@ impl World {
             seed: 1,
             exe: env!("CARGO_BIN_EXE_danso-engine-internal").into(),
             options: Arc::default(),
+            reports_assertions: false,
             network: network.clone(),
         };
         let members = ids.iter().map(member).collect();
@@ -93,11 +94,7 @@ impl World {
             run_dir.clone(),
         )
         .unwrap();
-        let fault = Fault {
-            kind: kind.into(),
-            nodes: Nodes::These(vec![N1]),
-            args: Value::from_entries([]),
-        };
+        let fault = Fault::new(kind, Nodes::These(vec![N1]), Value::from_entries([]));
         let start = Start::At(Duration::ZERO.into());
         let injection = Injection { id: FaultId(0), fault, start, lasts: TIMEOUT };
         cluster.prepare(&Schedule::new(vec![injection])).unwrap();
@@ -287,7 +284,7 @@ async fn a_node_that_must_be_down_is_not_started_by_another_fault() {
 async fn a_stored_delay_beyond_all_times_is_refused() {
     let world = World::new(POLITE, "kill");
     let args = Value::from_entries([("by", "99999999h".into())]);
-    let fault = Fault { kind: "delay".into(), nodes: Nodes::These(vec![N1]), args };
+    let fault = Fault::new("delay", Nodes::These(vec![N1]), args);
     let failed = find("delay").unwrap().inject(&world.cluster, &fault, vec![N1]).await;
     let why = failed.err().unwrap();
     assert!(why.contains("the longest possible delay"), "{why}");

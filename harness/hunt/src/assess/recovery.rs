@@ -42,7 +42,7 @@ impl Unconfirmed {
     /// The line that announces a repetition with this plan, and that run.
     pub(super) fn repetition(&self, plan: &Plan, difference: &str) -> (String, Proposal) {
         let number = self.run.id.number();
-        let wait = deadline::of_plan(plan).unwrap_or_default();
+        let wait = deadline::of_plan(plan);
         let seconds = deadline::least_time(plan, wait).as_secs();
         let announcement = format!(
             "repeating   run {number} alone, {difference}: the system did not recover in it; \

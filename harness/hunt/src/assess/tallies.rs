@@ -9,7 +9,6 @@ use danso_record::judgement::{Cause, Doubt};
 use danso_record::template::template;
 use danso_runner::common::error::ERROR_LABEL;
 use danso_vocab::results::FaultReport;
-use danso_vocab::stored::RunOptions;
 use danso_vocab::{Plan, Value, Verdict};
 
 use super::doubts::Doubts;
@@ -85,7 +84,7 @@ impl Tallies {
         {
             self.doubts.tested = Some(*tested);
             self.doubts.has_tried_writing_call |= purpose.has_hit_writing_call(&run.observed);
-            let choice = RunOptions::from_plan(plan).settings.choice;
+            let choice = plan.settings.choice.clone();
             self.untried_settings.retain(|(name, value)| choice.get(name) != Some(value));
         }
         let has_system_failed = matches!(

@@ -16,7 +16,7 @@ const GAP: Duration = Duration::from_millis(700);
 
 /// The name of the sequence of a fault, if it belongs to one.
 pub(crate) fn sequence_of(fault: &Fault) -> Option<String> {
-    Some(Trigger::from_fault(fault).label?.split_once('-')?.0.to_owned())
+    Some(fault.trigger.label.clone()?.split_once('-')?.0.to_owned())
 }
 
 /// The name of the sequence with this index in a chain.
@@ -36,9 +36,9 @@ fn is_repeatable(plan: &Plan) -> bool {
 
 /// Changes the trigger of an injection.
 fn edit(injection: &mut Injection, change: impl FnOnce(&mut Trigger)) {
-    let mut trigger = Trigger::from_fault(&injection.fault);
+    let mut trigger = injection.fault.trigger.clone();
     change(&mut trigger);
-    trigger.store(&mut injection.fault);
+    injection.fault.set_trigger(trigger);
 }
 
 /// Changes all labels that an injection has or refers to.
@@ -102,7 +102,7 @@ pub(crate) fn in_parallel(chains: Vec<Vec<Vec<Injection>>>, start: Duration) -> 
 /// One round with only the injection of `round` whose label ends with `part`.
 pub(crate) fn only_part(round: &Plan, part: &str) -> Option<Plan> {
     let has_part = |injection: &&Injection| {
-        Trigger::from_fault(&injection.fault).label.is_some_and(|label| label.ends_with(part))
+        injection.fault.trigger.label.as_ref().is_some_and(|label| label.ends_with(part))
     };
     let alone = vec![round.schedule.injections.iter().find(has_part)?.clone()];
     Some(Plan { schedule: Schedule::new(link(vec![alone], WARM_UP)), ..round.clone() })
@@ -139,12 +139,12 @@ pub(crate) fn repeat(plan: &Plan, times: u32) -> Plan {
     let times = if is_repeatable(plan) { times } else { 1 };
     let mut all = plan.schedule.injections.clone();
     // Shrinking removes a label to which nothing refers, but the next round has to.
-    for injection in all.iter_mut().filter(|it| Trigger::from_fault(&it.fault).ends_load) {
+    for injection in all.iter_mut().filter(|it| it.fault.trigger.ends_load) {
         edit(injection, |trigger| {
             trigger.label.get_or_insert_with(|| "1-last".to_owned());
         });
     }
-    let mut triggers = all.iter().map(|injection| Trigger::from_fault(&injection.fault));
+    let mut triggers = all.iter().map(|injection| injection.fault.trigger.clone());
     let last = triggers.find(|trigger| trigger.ends_load).and_then(|trigger| trigger.label);
     let numbered = |label: &str, round: u32| match round {
         0 => label.to_owned(),
@@ -153,7 +153,7 @@ pub(crate) fn repeat(plan: &Plan, times: u32) -> Plan {
     let mut injections = Vec::new();
     for round in 0..times {
         for mut injection in all.iter().cloned() {
-            let is_timed = Trigger::from_fault(&injection.fault).is_timed();
+            let is_timed = injection.fault.trigger.is_timed();
             if is_timed || last.is_none() {
                 let (Start::At(at) | Start::OnLog { from: at, .. }) = &mut injection.start;
                 *at = *at + plan.load.time * round;
@@ -186,16 +186,16 @@ mod tests {
 
     fn injection(label: Option<&str>, after: Option<&str>) -> Injection {
         let args = Value::from_entries([]);
-        let mut fault = Fault { kind: "kill".into(), nodes: Nodes::Primaries, args };
+        let mut fault = Fault::new("kill", Nodes::Primaries, args);
         let after = after.map(|label| (label.to_owned(), When::Ready));
-        Trigger { label: label.map(str::to_owned), after, ..Trigger::default() }.store(&mut fault);
+        fault.set_trigger(Trigger { label: label.map(str::to_owned), after, ..Trigger::default() });
         Injection { id: FaultId(0), fault, start: Start::At(Time::from(WARM_UP * 2)), lasts: GAP }
     }
 
     /// For each injection: its start in seconds, its label, and the one that it follows.
     fn described(plan: &Plan) -> Vec<String> {
         let words = |injection: &Injection| {
-            let Trigger { label, after, ends_load, .. } = Trigger::from_fault(&injection.fault);
+            let Trigger { label, after, ends_load, .. } = injection.fault.trigger.clone();
             let after = after.map(|(label, _)| format!(" after {label}")).unwrap_or_default();
             let at = injection.start.earliest().since_start().as_secs();
             format!("{at} {}{after}{}", label.unwrap_or_default(), if ends_load { "!" } else { "" })

@@ -9,7 +9,6 @@ mod simulated;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use danso_engine::nemesis::Trigger;
 use danso_record::hunt::UnsyncedWrites;
 use danso_record::notes::{CrashState, FirstStart, NodeNote, Phase};
 use danso_record::timeline::{Faults, InjectedFault, Period};
@@ -129,7 +128,7 @@ impl Observation {
             if !is_cut_off
                 && let Some(fault) = planned(id)
                 && let Some(sequence) = self.extend_sequence(fault, (time, time), nodes)
-                && Trigger::from_fault(fault).point.is_some()
+                && fault.trigger.point.is_some()
             {
                 sequence.is_injected.get_or_insert(false);
             }
@@ -146,7 +145,7 @@ impl Observation {
         }
         let period = (time, injected.healed().unwrap_or(time));
         let Some(sequence) = self.extend_sequence(fault, period, nodes) else { return };
-        let trigger = Trigger::from_fault(fault);
+        let trigger = &fault.trigger;
         let is_part = |part| trigger.label.as_ref().is_some_and(|label| label.ends_with(part));
         if is_part(AGAIN)
             && let Some(at) = &trigger.point

@@ -1,6 +1,5 @@
 //! [`Configuration`]: what makes two plans tests of the same system. Their loads may differ.
 
-use danso_vocab::stored::RunOptions;
 use danso_vocab::{Plan, Value};
 
 /// The keys of a test that define its system, with their values.
@@ -10,11 +9,10 @@ pub(crate) struct Configuration(Vec<(String, Value)>);
 impl Configuration {
     /// That of a plan. It resolves the folder of the test, so it needs the file system.
     pub(crate) fn from_plan(plan: &Plan) -> Configuration {
-        let RunOptions { target, settings, .. } = RunOptions::from_plan(plan);
         let mut keys = Vec::from_iter(
-            settings.choice.into_iter().map(|(name, value)| (format!("settings.{name}"), value)),
+            plan.settings.choice.iter().map(|(name, it)| (format!("settings.{name}"), it.clone())),
         );
-        for (name, mut value) in target {
+        for (name, mut value) in plan.target.options.clone() {
             if name == "dir"
                 && let Some(Ok(folder)) = value.str().map(std::fs::canonicalize)
             {

@@ -4,7 +4,6 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use danso_engine::nemesis::Trigger;
 use danso_vocab::{Injection, Plan, Rng};
 
 use crate::experiment::coverage::Coverage;
@@ -141,7 +140,7 @@ impl Corpus {
     /// preferred that showed what few runs show, and were not used often.
     pub(crate) fn pick(&self, like: &Plan, rng: &mut Rng) -> Option<usize> {
         // Mutations change times, which faults that wait for events do not have.
-        let is_timed = |injection: &Injection| Trigger::from_fault(&injection.fault).is_timed();
+        let is_timed = |injection: &Injection| injection.fault.trigger.is_timed();
         let fits = |kept: &CorpusEntry| {
             kept.plan.name == like.name
                 && kept.plan.target.nodes() == like.target.nodes()
@@ -169,7 +168,7 @@ pub(crate) mod tests {
     use std::time::Duration;
 
     use danso_vocab::Schedule;
-    use danso_vocab::plan::{Expect, LoadPlan, Resilience, TargetPlan, WorkloadPlan};
+    use danso_vocab::plan::{LoadPlan, Resilience, TargetPlan, WorkloadPlan};
 
     use super::*;
     use crate::experiment::faults::FaultRole;
@@ -182,22 +181,10 @@ pub(crate) mod tests {
             streams: vec![1, 2],
             resilience: Resilience::default(),
         };
-        Plan {
-            name: name.to_owned(),
-            seed: 1,
-            target: TargetPlan {
-                name: "noop".to_owned(),
-                options: BTreeMap::new(),
-                seeds: vec![1, 2, 3],
-            },
-            workload: WorkloadPlan { name: "register".to_owned(), params: BTreeMap::new() },
-            load,
-            network: "auto".to_owned(),
-            ipv6: false,
-            schedule: Schedule::default(),
-            left_out: Vec::new(),
-            expect: Expect::default(),
-        }
+        let target =
+            TargetPlan { name: "noop".to_owned(), options: BTreeMap::new(), seeds: vec![1, 2, 3] };
+        let workload = WorkloadPlan { name: "register".to_owned(), params: BTreeMap::new() };
+        Plan { seed: 1, ..Plan::new(name, target, workload, load) }
     }
 
     /// When each coverage point appears.

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::path::{Path, PathBuf};
 
-use danso_engine::nemesis::{Trigger, is_action};
+use danso_engine::nemesis::is_action;
 use danso_judge::plan::{pairs, point_of};
 use danso_record::Symptom;
 use danso_runner::common::error::usage;
@@ -14,7 +14,6 @@ use danso_runner::plan::planner;
 use danso_runner::plan::spec::{Faults, Spec, is_test_file};
 use danso_vocab::point::Point;
 use danso_vocab::scenario::{Pair, pair_name};
-use danso_vocab::stored::RunOptions;
 use danso_vocab::{Injection, Plan, Verdict};
 
 use crate::experiment::sequence::POINT;
@@ -44,8 +43,10 @@ impl BugCause {
         let all = || plan.schedule.injections.iter();
         // The other faults of an experiment provoke its point, or reveal its damage.
         let is_main = |it: &&Injection| {
-            Trigger::from_fault(&it.fault)
+            it.fault
+                .trigger
                 .label
+                .as_ref()
                 .is_some_and(|label| label.split(['-', '.']).nth(1) == Some(POINT))
         };
         let mut points: BTreeSet<String> = all().filter(is_main).filter_map(point_of).collect();
@@ -110,7 +111,7 @@ impl RecordedBug {
     /// # Errors
     /// If it cannot be planned with these.
     pub(crate) fn plan_for(&self, run: &Plan) -> anyhow::Result<Plan> {
-        let mut choice = RunOptions::from_plan(run).settings.choice;
+        let mut choice = run.settings.choice.clone();
         choice.retain(|name, value| {
             self.spec.own_settings.contains(name)
                 && self.spec.settings.get(name).is_some_and(|it| it.values.contains(value))
@@ -126,7 +127,7 @@ impl RecordedBug {
     /// The key in which its system differs from the hunted one with the same settings.
     fn differs_from(&self, system: &HuntedSystem) -> anyhow::Result<Option<String>> {
         let mut hunted = system.spec(system.mode_of(&self.plan).unwrap_or_default()).clone();
-        hunted.pin(&RunOptions::from_plan(&self.plan).settings.choice);
+        hunted.pin(&self.plan.settings.choice.clone());
         hunted.faults = Faults::Kinds(Vec::new());
         let hunted = Configuration::from_plan(&planner::draw(&hunted, self.plan.seed)?);
         Ok(Configuration::from_plan(&self.plan).difference(&hunted))

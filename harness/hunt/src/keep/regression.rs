@@ -39,7 +39,6 @@ use danso_runner::shrink::schedule::{
 use danso_runner::shrink::settings::{Relevance, to_defaults};
 use danso_runner::shrink::sought::Sought;
 use danso_runner::shrink::summary::ShrinkRequest;
-use danso_vocab::stored::RunOptions;
 use danso_vocab::{Plan, codec};
 
 use self::isolate::is_at_file;
@@ -261,8 +260,10 @@ impl Regression {
 
     /// The test that `danso shrink` makes of a run, with repeated faults if some of its runs pass.
     fn shrunk(&self, run: &Path, effort: &Effort<'_>) -> anyhow::Result<Reproducer> {
-        let request =
-            ShrinkRequest { sought: self.sought.clone(), deadline: deadline::of_plan(&self.plan) };
+        let request = ShrinkRequest {
+            sought: self.sought.clone(),
+            deadline: Some(deadline::of_plan(&self.plan)),
+        };
         let files = (&*self.test, self.base.as_deref());
         let (test, others) = reproducer::shrink(run, &request, files, effort.shrink_limits())?;
         effort.reruns.borrow_mut().others.0.extend(others.0);
@@ -442,14 +443,14 @@ fn round_time(suspect: &Suspect) -> Duration {
 /// The plan without the request to record points: those of its faults are recorded anyway.
 fn unrecorded(plan: &Plan) -> Plan {
     let mut plan = plan.clone();
-    RunOptions::edit(&mut plan.target.options, |options| options.records_points = false);
+    plan.records_points = false;
     plan
 }
 
 /// The plan of a regression test.
 fn read(file: &Path) -> anyhow::Result<Plan> {
     if file.extension().is_some_and(|extension| extension == "json") {
-        return Ok(codec::plan::read(&std::fs::read(file)?)?);
+        return Ok(danso_migrate::plan(&std::fs::read(file)?)?);
     }
     let spec = Spec::from_file(file)?;
     planner::draw(&spec, spec.seed.unwrap_or_default())

@@ -169,7 +169,7 @@ impl CorpusStore {
                     .push(format!("{} of the corpus is missing or damaged", path.display()));
                 continue;
             }
-            let plan = codec::plan::read(&bytes).map_err(|e| wrong(&path, e.to_string()))?;
+            let plan = danso_migrate::plan(&bytes).map_err(|e| wrong(&path, e.to_string()))?;
             let StoredSchedule { run: number, first, moments_ms, texts, used, .. } = schedule;
             let moments = moments_ms.into_iter().map(Duration::from_millis).collect();
             kept.push(CorpusEntry { number, hash: hash(&plan), plan, first, moments, texts, used });

@@ -174,7 +174,7 @@ impl HuntState<'_> {
         let wait = if immediate.any(|anomaly| sought.includes(anomaly)) {
             Duration::ZERO
         } else {
-            deadline::of_plan(&run.plan).unwrap_or_default()
+            deadline::of_plan(&run.plan)
         };
         Regression {
             run: None,

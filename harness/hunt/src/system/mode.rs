@@ -17,7 +17,6 @@ use danso_runner::plan::settings::listed;
 use danso_runner::plan::spec::{Faults, Spec};
 use danso_runner::run::live_check::LiveCheck;
 use danso_sandbox::network::{self, Choice as Network};
-use danso_vocab::stored::RunOptions;
 use danso_vocab::{NodeId, Plan, Rng, Value};
 
 use crate::system::selection::HuntedTest;
@@ -213,7 +212,7 @@ impl Mode {
 
     /// The settings of a plan, as far as this mode still lists their values.
     pub(crate) fn settings_of(&self, plan: &Plan) -> Choice {
-        let mut choice = RunOptions::from_plan(plan).settings.choice;
+        let mut choice = plan.settings.choice.clone();
         let settings = &self.spec.settings;
         choice.retain(|name, value| settings.get(name).is_some_and(|it| it.values.contains(value)));
         choice

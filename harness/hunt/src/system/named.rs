@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use danso_engine::nemesis::Trigger;
 use danso_record::Judgement;
 use danso_record::suspects::CRASHES;
 use danso_vocab::{Fault, NodeId, Plan};
@@ -11,7 +10,7 @@ use crate::system::HuntedSystem;
 
 /// The kind among the `allowed` ones that a fault at a point stands for; otherwise its own.
 pub(crate) fn name(fault: &Fault, allowed: &BTreeSet<String>) -> String {
-    let is_at_call = Trigger::from_fault(fault).point.is_some_and(|at| at.is_request);
+    let is_at_call = fault.trigger.point.as_ref().is_some_and(|at| at.is_request);
     let names: &[&str] = match &*fault.kind {
         own if allowed.contains(own) => &[],
         "stall" if is_at_call => &["hold", "delay"],

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use danso_engine::nemesis::{self, DrawContext, Request};
 use danso_record::hunt::OutageTarget;
-use danso_record::planned::{idle_time, required_availability};
+use danso_record::planned::required_availability;
 use danso_runner::common::error::usage;
 use danso_runner::shrink::deadline::{SAGA_RECOVERY, saga_recovery};
-use danso_vocab::stored::{IdleTime, Rules, RunOptions};
+use danso_vocab::stored::{IdleTime, Rules};
 use danso_vocab::{Injection, NodeId, Plan, Rng, Schedule, Value};
 use danso_workloads::late;
 
@@ -61,7 +61,7 @@ impl HuntedSystem {
         let load_after = if needs_usual_load(&plan) { plan.load.time } else { LOAD_AFTER };
         plan.load.time = ANY_LOAD;
         let deadline = usual_deadline(&plan);
-        let longest = match idle_time(&plan) {
+        let longest = match plan.rules.idle_time {
             IdleTime::Avoided => LONGEST,
             IdleTime::Skipped | IdleTime::Awaited => {
                 LONGEST.max(Duration::from_secs(deadline.as_secs() / DEADLINE_DIVISOR))
@@ -200,7 +200,7 @@ fn needs_usual_load(plan: &Plan) -> bool {
 
 /// The longest time that a test gives its system after healing.
 fn usual_deadline(plan: &Plan) -> Duration {
-    let deadline = RunOptions::from_plan(plan).rules.unwrap_or_default().deadline;
+    let deadline = plan.rules.deadline;
     let bound = late::given_bound(&plan.workload.name, &plan.workload.params).map(|(_, time)| time);
     bound.into_iter().chain(saga_recovery(plan)).fold(deadline, Duration::max)
 }
@@ -214,9 +214,5 @@ fn extend_deadline(plan: &mut Plan, outage: &Outage) {
     if let Some((bound, _)) = late::given_bound(&plan.workload.name, &plan.workload.params) {
         plan.workload.params.remove(bound);
     }
-    RunOptions::edit(&mut plan.target.options, |options| {
-        if let Some(rules) = &mut options.rules {
-            rules.deadline = outage.deadline.min(Rules::MAX_DEADLINE);
-        }
-    });
+    plan.rules.deadline = outage.deadline.min(Rules::MAX_DEADLINE);
 }

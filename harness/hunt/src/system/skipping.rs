@@ -2,9 +2,8 @@
 
 use std::time::Duration;
 
-use danso_record::planned::idle_time;
 use danso_vocab::Plan;
-use danso_vocab::stored::{IdleTime, RunOptions};
+use danso_vocab::stored::IdleTime;
 
 use super::HuntedSystem;
 
@@ -14,8 +13,8 @@ const BUSY_LOAD: Duration = Duration::from_secs(20);
 impl HuntedSystem {
     /// Learns from a run that has let its whole deadline pass, and took this long.
     pub(crate) fn has_waited(&mut self, plan: &Plan, took: Duration) {
-        if idle_time(plan) == IdleTime::Skipped {
-            let deadline = RunOptions::from_plan(plan).rules.unwrap_or_default().deadline;
+        if plan.rules.idle_time == IdleTime::Skipped {
+            let deadline = plan.rules.deadline;
             let waited = took.saturating_sub(self.start() + plan.load.time.min(BUSY_LOAD));
             self.true_share = waited.div_duration_f64(deadline).min(1.0);
         }

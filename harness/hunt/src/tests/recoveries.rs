@@ -1,8 +1,6 @@
 //! What the first pass does to the recovery of a node, and what it leaves to crash points.
 
-use danso_engine::nemesis::Trigger;
 use danso_runner::shrink::test_file;
-use danso_vocab::stored::RunOptions;
 
 use super::*;
 
@@ -82,7 +80,7 @@ fn plans_of(kind: RunKind, runs: Vec<Proposal>) -> Vec<Plan> {
 
 /// A finding in a run of this plan can become a test file in `folder`.
 fn assert_writable(mut plan: Plan, folder: &Path) {
-    RunOptions::edit(&mut plan.target.options, |options| options.records_points = false);
+    plan.records_points = false;
     let written = test_file::write(&plan, None, &folder.join("found.toml"), &[]);
     assert!(written.is_ok(), "{written:?}: {:?}", plan.schedule);
 }
@@ -130,7 +128,7 @@ fn dependency_faults(set: &[&str]) -> Option<Vec<Vec<Option<String>>>> {
         observed.with_recovery_call(3, RECOVERY_CALL)
     })?;
     let points = |plan: Plan| {
-        let triggers = plan.schedule.injections.iter().map(|it| Trigger::from_fault(&it.fault));
+        let triggers = plan.schedule.injections.iter().map(|it| it.fault.trigger.clone());
         triggers.map(|trigger| Some(trigger.point?.point)).collect()
     };
     Some(plans_of(RunKind::DependencyFault, runs).into_iter().map(points).collect())

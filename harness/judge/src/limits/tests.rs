@@ -2,7 +2,7 @@ use danso_record::notes::recovery::{Attempts, Recovery};
 use danso_record::notes::{LimitUse, NodeAtLimit, Recorded};
 use danso_vocab::Verdict::{self, Invalid, Unknown, Valid};
 use danso_vocab::event::note;
-use danso_vocab::stored::{Promise, Rules, RunOptions};
+use danso_vocab::stored::Promise;
 use danso_vocab::{Call, Event, FaultId, NodeId, Note, Outcome, Process, Start, Time, Value};
 
 use crate::tests::{good, judged, plan};
@@ -11,17 +11,15 @@ use crate::{crashes, no_recovery};
 const LIMITS: [&str; 4] = ["limit-files", "limit-file-size", "memory", "disk-full"];
 /// The node with the limit, its caller, its peer, and one that does not call it.
 const NODES: [NodeId; 4] = [NodeId(1), NodeId(2), NodeId(3), NodeId(4)];
-const BEFORE_EVIDENCE: i64 = 4;
 
 /// Whether n1 has reached its limit; `None` if that was not observed.
 type Reached = Option<bool>;
 
 /// The verdict on the nodes or on recovery, of a run in which `failure` follows a limit of n1.
-fn verdict(kind: &'static str, version: i64, reached: Reached, failure: Note) -> Verdict {
+fn verdict(kind: &'static str, reached: Reached, failure: Note) -> Verdict {
     let mut plan = plan(vec![Start::At(Time::ZERO)]);
     plan.schedule.injections[0].fault.kind = kind.into();
-    let rules = Rules { version, promise: Promise::Test, ..Rules::default() };
-    RunOptions::edit(&mut plan.target.options, |options| options.rules = Some(rules));
+    plan.rules.promise = Promise::Test;
     let limited = NodeAtLimit {
         node: "n1".to_owned(),
         is_observed: reached.is_some(),
@@ -63,28 +61,22 @@ fn no_recovery(node: Option<NodeId>) -> Note {
 
 #[test]
 fn a_limit_excuses_only_the_exit_of_a_node_that_reached_it_and_of_its_callers() {
-    let current = Rules::default().version;
     for kind in LIMITS {
-        let of = |version, reached| NODES.map(|node| verdict(kind, version, reached, exit(node)));
-        assert_eq!(of(current, Some(true)), [Valid, Valid, Invalid, Invalid], "{kind}");
-        assert_eq!(of(current, Some(false)), [Invalid; 4], "{kind}");
-        assert_eq!(of(current, None), [Unknown, Unknown, Invalid, Invalid], "{kind}");
-        assert_eq!(of(BEFORE_EVIDENCE, Some(false)), [Valid, Invalid, Invalid, Invalid], "{kind}");
+        let of = |reached| NODES.map(|node| verdict(kind, reached, exit(node)));
+        assert_eq!(of(Some(true)), [Valid, Valid, Invalid, Invalid], "{kind}");
+        assert_eq!(of(Some(false)), [Invalid; 4], "{kind}");
+        assert_eq!(of(None), [Unknown, Unknown, Invalid, Invalid], "{kind}");
     }
 }
 
 #[test]
 fn a_limit_excuses_only_the_recovery_of_a_node_that_reached_it_and_of_those_that_call_it() {
-    let current = Rules::default().version;
     for kind in LIMITS {
-        let of = |version, reached| {
-            NODES.map(|node| verdict(kind, version, reached, no_recovery(Some(node))))
-        };
-        assert_eq!(of(current, Some(true)), [Unknown, Unknown, Unknown, Invalid], "{kind}");
-        assert_eq!(of(current, None), [Unknown, Unknown, Unknown, Invalid], "{kind}");
-        assert_eq!(of(current, Some(false)), [Invalid; 4], "{kind}");
-        assert_eq!(of(BEFORE_EVIDENCE, Some(false)), [Unknown; 4], "{kind}");
-        let everywhere = verdict(kind, current, Some(true), no_recovery(None));
+        let of = |reached| NODES.map(|node| verdict(kind, reached, no_recovery(Some(node))));
+        assert_eq!(of(Some(true)), [Unknown, Unknown, Unknown, Invalid], "{kind}");
+        assert_eq!(of(None), [Unknown, Unknown, Unknown, Invalid], "{kind}");
+        assert_eq!(of(Some(false)), [Invalid; 4], "{kind}");
+        let everywhere = verdict(kind, Some(true), no_recovery(None));
         assert_eq!(everywhere, Invalid, "{kind} does not explain n4");
     }
 }

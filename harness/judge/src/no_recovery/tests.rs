@@ -3,7 +3,6 @@ use std::time::Duration;
 use danso_record::notes::recovery::QuietPeriod;
 use danso_record::{Judgement, stat};
 use danso_vocab::event::note;
-use danso_vocab::stored::RunOptions;
 use danso_vocab::{Call, Event, FaultId, NodeId, Note, Outcome, Process, Start, Time, Value};
 
 use super::*;
@@ -12,15 +11,13 @@ use crate::tests::{good, judged, plan};
 /// Every combination of the conditions, against the sentence of the manual.
 #[test]
 fn only_all_conditions_together_make_it_an_anomaly() {
-    for bits in 0..256 {
-        let [fails, is_new, is_promised, is_plain, is_healed, is_clear, is_late, has_worked] =
+    for bits in 0..128 {
+        let [fails, is_promised, is_plain, is_healed, is_clear, is_late, has_worked] =
             std::array::from_fn(|i| bits >> i & 1 == 1);
         let kind = if is_plain { "kill" } else { "disk-full" };
         let mut plan = plan(vec![Start::At(Time::ZERO)]);
         plan.schedule.injections[0].fault.kind = kind.into();
-        let promise = if is_promised { Promise::Test } else { Promise::None };
-        let rules = Rules { version: 2 + i64::from(is_new), promise, ..Rules::default() };
-        RunOptions::edit(&mut plan.target.options, |options| options.rules = Some(rules));
+        plan.rules.promise = if is_promised { Promise::Test } else { Promise::None };
 
         let of_fault =
             |f, value| Event::Note(Note::new(f, value).nodes([NodeId(1)]).fault(FaultId(0)));
@@ -41,12 +38,12 @@ fn only_all_conditions_together_make_it_an_anomaly() {
         ));
 
         let expected = match bits {
-            255 => Verdict::Invalid,
+            127 => Verdict::Invalid,
             _ if fails || !is_healed => Verdict::Unknown,
             _ => Verdict::Valid,
         };
         let results = judged(events, &plan);
-        assert_eq!(results.verdict, expected, "{bits:08b}: {}", results.reason);
+        assert_eq!(results.verdict, expected, "{bits:07b}: {}", results.reason);
     }
 }
 
@@ -57,7 +54,7 @@ fn with_quiet_period(kinds: [&'static str; 2], promise: Promise, damage: bool) -
         injection.fault.kind = kind.into();
     }
     let rules = Rules { promise, deadline: Duration::from_nanos(1), ..Rules::default() };
-    RunOptions::edit(&mut plan.target.options, |options| options.rules = Some(rules));
+    plan.rules = rules;
     let fault = |id: u32| {
         let heal = Note::new(note::HEAL, Value::from_entries([("bit", true.into())]));
         let notes = [Note::new(kinds[id as usize], Value::Nil), heal];

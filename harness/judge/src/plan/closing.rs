@@ -1,57 +1,53 @@
 //! The closing phase of a plan: whether it waits for late effects, and the time that it may take.
 //!
-//! A plan waits if it has rules, its effects may be late, and it lacks the parameter that would
-//! bound their delay.
+//! A plan waits if its effects may be late, and it lacks the parameter that would bound their delay.
 
 use std::time::Duration;
 
 use danso_record::notes::late::{AGREEING_ROUNDS, Wait};
 use danso_record::planned::CLOSING_TIMEOUT;
-use danso_vocab::stored::{RunPlan, RunRule};
+use danso_vocab::Plan;
 use danso_workloads::late::{self, Repetition};
 
 use super::saga;
 
-/// The longest `settle` that is part of the usual closing phase. Stored runs are judged by the
-/// limit that they had, so it must not change.
+/// The longest `settle` that is part of the usual closing phase.
 const INCLUDED_SETTLE: Duration = Duration::from_secs(15);
 
 /// How the closing operations of a plan are repeated; `None` if they run once.
-pub fn repetition(plan: &RunPlan) -> Option<Repetition> {
-    plan.rules_with(RunRule::LateEffects)?;
+pub fn repetition(plan: &Plan) -> Option<Repetition> {
     let (name, params) = (&plan.workload.name, &plan.workload.params);
     let is_bounded = late::bound(name).is_some_and(|(bound, _)| params.contains_key(bound));
     late::repetition(name, params).filter(|_| !is_bounded)
 }
 
 /// The wait of a plan for its final reads, before the first round.
-pub fn wait(plan: &RunPlan) -> Option<Wait> {
-    let (deadline, repetition) =
-        (plan.rules_with(RunRule::LateEffects)?.deadline, repetition(plan)?);
-    let wait = Wait::new(None, deadline, if repetition.consumes { 1 } else { AGREEING_ROUNDS });
+pub fn wait(plan: &Plan) -> Option<Wait> {
+    let rounds = if repetition(plan)?.consumes { 1 } else { AGREEING_ROUNDS };
+    let wait = Wait::new(None, plan.rules.deadline, rounds);
     Some(if confirms(plan) { wait.confirming() } else { wait })
 }
 
 /// The rounds of a plan's final reads. If it bounds the delay, further ones only confirm the first.
-pub fn rounds(plan: &RunPlan) -> Option<Wait> {
+pub fn rounds(plan: &Plan) -> Option<Wait> {
     let only_confirming = || Wait::new(None, Duration::ZERO, 1).confirming();
     wait(plan).or_else(|| confirms(plan).then(only_confirming))
 }
 
-fn confirms(plan: &RunPlan) -> bool {
+fn confirms(plan: &Plan) -> bool {
     let repetition = late::repetition(&plan.workload.name, &plan.workload.params);
-    plan.follows(RunRule::ConfirmFinalState) && repetition.is_some_and(|it| it.reads_replicas)
+    repetition.is_some_and(|it| it.reads_replicas)
 }
 
 /// Whether a plan forbids duplicates, and can repeat its final reads to find them.
-pub fn can_watch(plan: &RunPlan) -> bool {
+pub fn can_watch(plan: &Plan) -> bool {
     let (name, params) = (&plan.workload.name, &plan.workload.params);
     late::forbids_duplicates(name, params)
         && (name == danso_workloads::saga::NAME || repetition(plan).is_some())
 }
 
 /// How much longer than usual one round of closing operations may take.
-pub fn extra_round_time(plan: &RunPlan) -> Duration {
+pub fn extra_round_time(plan: &Plan) -> Duration {
     let params = danso_vocab::Params::stored(plan.workload.params.clone());
     let settle = params.millis("settle", 0..=u32::MAX).ok();
     let settle = settle.filter(|settle| *settle > INCLUDED_SETTLE).unwrap_or_default();
@@ -59,8 +55,6 @@ pub fn extra_round_time(plan: &RunPlan) -> Duration {
 }
 
 /// How long one round of closing operations may take.
-pub fn timeout(plan: &RunPlan) -> Duration {
-    let deadline =
-        plan.rules_with(RunRule::CloseUntilDeadline).map_or(Duration::ZERO, |rules| rules.deadline);
-    CLOSING_TIMEOUT.max(deadline).saturating_add(extra_round_time(plan))
+pub fn timeout(plan: &Plan) -> Duration {
+    CLOSING_TIMEOUT.max(plan.rules.deadline).saturating_add(extra_round_time(plan))
 }

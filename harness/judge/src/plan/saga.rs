@@ -7,11 +7,9 @@ use danso_checkers::saga::SagaTable;
 use danso_record::anomaly::OPEN_SAGA;
 use danso_record::fault_kind;
 use danso_record::planned::CLOSING_TIMEOUT;
-use danso_vocab::Value;
-use danso_vocab::stored::{Promise, RunPlan, RunRule};
-use danso_workloads::saga::{
-    DEADLINE, FORMER_RULES, NAME, PROMISE, SEPARATES_ITEMS, SHARED_CLOCK, SHARED_DATA,
-};
+use danso_vocab::stored::Promise;
+use danso_vocab::{Plan, Value};
+use danso_workloads::saga::{DEADLINE, NAME, PROMISE, SHARED_CLOCK, SHARED_DATA};
 
 /// The kinds of targets whose nodes all run on this machine.
 const LOCAL_KINDS: [&str; 2] = ["process", "compose"];
@@ -24,21 +22,15 @@ const MAX_TIMEOUTS: u32 = 20;
 
 /// The parameters of a plan's workload. Those of a saga say whether all its services read one
 /// clock, and whether they have other data. That is derived here, because `hunt` and `shrink` change the faults of a plan.
-pub fn params(plan: &RunPlan) -> BTreeMap<String, Value> {
+pub fn params(plan: &Plan) -> BTreeMap<String, Value> {
     let mut params = plan.workload.params.clone();
     if plan.workload.name == NAME {
         let mut faults = plan.schedule.injections.iter().map(|injection| &injection.fault);
         let is_shared = LOCAL_KINDS.contains(&&*plan.target.name)
             && faults.all(|f| f.kind != fault_kind::CLOCK);
         params.insert(SHARED_CLOCK.to_owned(), is_shared.into());
-        if let Some(rules) = plan.rules_with(RunRule::LateEffects) {
-            params.insert(DEADLINE.to_owned(), format!("{}ms", rules.deadline.as_millis()).into());
-        }
-        params.insert(
-            SEPARATES_ITEMS.to_owned(),
-            (!plan.follows(RunRule::RequireCommonItems)).into(),
-        );
-        params.insert(FORMER_RULES.to_owned(), (!plan.follows(RunRule::ReviseSagaRules)).into());
+        let deadline = format!("{}ms", plan.rules.deadline.as_millis());
+        params.insert(DEADLINE.to_owned(), deadline.into());
         params.insert(PROMISE.to_owned(), promise(plan).into());
         params.insert(SHARED_DATA.to_owned(), RUNNING_KINDS.contains(&&*plan.target.name).into());
     }
@@ -46,10 +38,10 @@ pub fn params(plan: &RunPlan) -> BTreeMap<String, Value> {
 }
 
 /// Who says that sagas end by the deadline. A test that expects an open saga does.
-fn promise(plan: &RunPlan) -> &'static str {
-    let mut expected = plan.expect.anomalies.iter().chain(&plan.inspection().finding);
+fn promise(plan: &Plan) -> &'static str {
+    let mut expected = plan.expect.anomalies.iter().chain(&plan.inspection.finding);
     let expects_open_saga = expected.any(|name| OPEN_SAGA.contains(&name.as_str()));
-    match plan.rules().unwrap_or_default().promise {
+    match plan.rules.promise {
         _ if expects_open_saga => "test",
         Promise::Test => "test",
         Promise::Hunt => "hunt",
@@ -58,7 +50,7 @@ fn promise(plan: &RunPlan) -> &'static str {
 }
 
 /// How much longer than for other workloads the closing phase of this plan may take.
-pub(super) fn extra_closing_time(plan: &RunPlan) -> Duration {
+pub(super) fn extra_closing_time(plan: &Plan) -> Duration {
     let table = (plan.workload.name == NAME).then(|| SagaTable::parse(&params(plan)).ok());
     table.flatten().map_or(Duration::ZERO, |table| {
         let last_round = plan.load.timeout.saturating_mul(MAX_TIMEOUTS);

@@ -3,14 +3,14 @@ use danso_record::notes::inspection::{
 };
 use danso_record::notes::{Exit, NodeNote, Recorded};
 use danso_record::{Evidence, Judgement, released};
-use danso_vocab::stored::{InspectionRequest, RunOptions};
+use danso_vocab::stored::InspectionRequest;
 use danso_vocab::{Event, History, NodeId, Note, Plan, Time, Value, Verdict};
 
 use super::super::tests::{good, judged, plan};
 
 fn plan_with(request: &InspectionRequest) -> Plan {
     let mut plan = plan(Vec::new());
-    RunOptions::edit(&mut plan.target.options, |options| options.inspection = request.clone());
+    plan.inspection = request.clone();
     plan
 }
 

@@ -225,7 +225,7 @@ fn without_history(path: &Path) -> anyhow::Result<Loaded> {
 fn read_plan(run_dir: &RunDir) -> anyhow::Result<Plan> {
     let plan = std::fs::read(run_dir.plan())
         .map_err(|e| usage(format!("{}: {e}; is this a run folder?", run_dir.plan().display())))?;
-    codec::plan::read(&plan).map_err(|e| usage(place(&run_dir.plan(), &e)))
+    danso_migrate::plan(&plan).map_err(|e| usage(place(&run_dir.plan(), &e)))
 }
 
 /// Why this is not a run folder, and what to do with it instead.

@@ -6,7 +6,6 @@ use danso_checkers::{AnyChecker, CHECKERS, CheckerSpec, find};
 use danso_import::history::Format;
 use danso_programs::ProgramChecker;
 use danso_programs::model_program::ModelProgram;
-use danso_vocab::stored::RunPlan;
 use danso_vocab::suggest::no_such;
 use danso_vocab::{History, Op, ParamError, Params, Plan, Value, codec};
 use danso_workloads::custom;
@@ -294,7 +293,7 @@ pub fn change_params(plan: &mut Plan, options: &ModelOptions) -> anyhow::Result<
         |e: ParamError| usage(format!("{}: {}: {e}", options.flag(param(&e)), workload.spec.name));
     Params::complete(workload.spec.params, &given).map_err(wrong)?;
     plan.workload.params.extend(given);
-    let params = Params::stored(crate::plan::closing::params(&RunPlan::new(plan)));
+    let params = Params::stored(crate::plan::closing::params(plan));
     validate_params(&workload, &params, plan).map_err(wrong)
 }
 

@@ -2,7 +2,6 @@
 
 use danso_programs::model_program::ModelProgram;
 use danso_programs::{Convergence, ProgramChecker};
-use danso_vocab::stored::RunRule;
 use danso_vocab::{Checker, Name, Params, Rng, Step, WorkerInfo};
 use danso_workloads::custom;
 
@@ -54,12 +53,9 @@ fn with_program(
         return (workload.spec.checkers)(params);
     };
     let checker: Box<dyn Checker> = match custom::program_level(params) {
-        Some(level) => Box::new(Convergence {
-            model,
-            has_real_time: level == "last-write",
-            is_measuring,
-            replays: workload.rules.is_some_and(|it| it.include(RunRule::CompareReplicas)),
-        }),
+        Some(level) => {
+            Box::new(Convergence { model, has_real_time: level == "last-write", is_measuring })
+        }
         None => Box::new(model),
     };
     match workload.creation() {

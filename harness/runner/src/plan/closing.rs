@@ -8,9 +8,9 @@ use danso_judge::plan::closing::{can_watch, extra_round_time, rounds, wait};
 use danso_judge::plan::saga;
 use danso_record::notes::late::{CONFIRMING_READS, Wait, max_wait};
 use danso_record::planned::recovery_allowance;
-use danso_vocab::Value;
-use danso_vocab::stored::{IdleTime, Promise, RunPlan, RunRule};
-use danso_workloads::{late, queue, saga_orders};
+use danso_vocab::stored::{IdleTime, Promise, Rules};
+use danso_vocab::{Plan, Value};
+use danso_workloads::{late, saga_orders};
 
 use super::inspection;
 
@@ -28,29 +28,23 @@ pub(super) fn omit_default_bound(
 }
 
 /// The parameters of a plan's workload, with those that it leaves to the run.
-pub fn params(plan: &RunPlan) -> BTreeMap<String, Value> {
+pub fn params(plan: &Plan) -> BTreeMap<String, Value> {
     let mut params = saga::params(plan);
-    if plan.workload.name == queue::WORKLOAD.name && plan.follows(RunRule::ConsumeWithoutAck) {
-        params.insert(queue::INFERS_ACK.to_owned(), true.into());
-    }
-    let rules = plan.rules_with(RunRule::LateEffects);
-    if let Some((bound, value)) = rules.and(late::bound(&plan.workload.name)) {
+    if let Some((bound, value)) = late::bound(&plan.workload.name) {
         params.entry(bound.to_owned()).or_insert(value);
     }
     params
 }
 
 /// How long after healing the last round of final reads begins at the earliest.
-pub(super) fn watch_time(plan: &RunPlan) -> Duration {
-    let rules = plan
-        .rules_with(RunRule::WatchDuplicates)
-        .filter(|it| it.promise == Promise::Test || it.idle_time != IdleTime::Avoided)
-        .filter(|_| can_watch(plan));
-    rules.map_or(Duration::ZERO, |rules| rules.deadline)
+pub(super) fn watch_time(plan: &Plan) -> Duration {
+    let Rules { promise, idle_time, deadline, .. } = plan.rules;
+    let waits = promise == Promise::Test || idle_time != IdleTime::Avoided;
+    if waits && can_watch(plan) { deadline } else { Duration::ZERO }
 }
 
 /// Whether the closing operations of a plan wait for effects themselves, up to a bound that begins when they do.
-pub(crate) fn has_own_wait(plan: &RunPlan) -> bool {
+pub(crate) fn has_own_wait(plan: &Plan) -> bool {
     let (name, params) = (&*plan.workload.name, &plan.workload.params);
     [danso_workloads::saga::NAME, saga_orders::WORKLOAD.name].contains(&name)
         || late::given_bound(name, params).is_some()
@@ -59,26 +53,22 @@ pub(crate) fn has_own_wait(plan: &RunPlan) -> bool {
 /// The time that a run of this plan may take after healing, beyond one usual round of closing
 /// operations: for late effects, for checks, and for operations to succeed again. Its pairs count too,
 /// and so does the time for which its restarts may wait.
-pub fn extra_time(plan: &RunPlan) -> Duration {
+pub fn extra_time(plan: &Plan) -> Duration {
     let round = (CLOSING_TIMEOUT + extra_round_time(plan)).saturating_add(plan.load.timeout);
     let confirmation = rounds(plan)
         .filter(Wait::confirms)
         .map(|_| round.saturating_add(plan.load.timeout.saturating_mul(CONFIRMING_READS as u32)));
     let rounds = wait(plan).map(|wait| max_wait(wait.deadline, round));
-    let rules = plan.rules_with(RunRule::RetryAfterHealing);
-    let retries = rules.map(|rules| rules.deadline.saturating_add(plan.load.timeout));
+    let deadline = plan.rules.deadline;
+    let retries = deadline.saturating_add(plan.load.timeout);
     let parts = [extra_round_time(plan), inspection::max_time(plan)].into_iter();
     // Pending operations, closing operations that fail, and operations that begin after the deadline.
-    let overtime = plan.rules_with(RunRule::AwaitPending).map(|rules| {
-        let pending = plan.load.timeout.min(rules.deadline);
-        (pending + rules.deadline).saturating_add(max_overtime(plan))
-    });
+    let pending = plan.load.timeout.min(deadline);
+    let overtime = (pending + deadline).saturating_add(max_overtime(plan));
     parts
         .chain(rounds)
         .chain(confirmation)
-        .chain(retries)
-        .chain(overtime)
-        .chain([recovery_allowance(plan)])
+        .chain([retries, overtime, recovery_allowance(plan)])
         .chain(danso_judge::plan::pairs::max_time(plan))
         .fold(Duration::ZERO, Duration::saturating_add)
 }
@@ -86,35 +76,28 @@ pub fn extra_time(plan: &RunPlan) -> Duration {
 #[cfg(test)]
 mod tests {
     use danso_judge::plan::closing::timeout;
-    use danso_vocab::Plan;
-    use danso_vocab::stored::RunOptions;
 
     use super::*;
     use crate::plan::options::TestOptions;
     use crate::plan::planner;
     use crate::plan::spec::Spec;
 
-    fn plan(test: &str, set: &[&str]) -> RunPlan {
+    fn plan(test: &str, set: &[&str]) -> Plan {
         let options = TestOptions {
             test: test.to_owned(),
             faults: Some("none".to_owned()),
             set: set.iter().map(ToString::to_string).collect(),
             ..Default::default()
         };
-        RunPlan::new(&planner::draw(&Spec::from_options(&options).unwrap(), 1).unwrap())
+        planner::draw(&Spec::from_options(&options).unwrap(), 1).unwrap()
     }
 
     #[test]
-    fn only_new_plans_without_a_bound_wait() {
+    fn only_plans_without_a_bound_wait() {
         assert!(wait(&plan("crdt", &[])).is_some());
         assert!(wait(&plan("crdt", &["params.settle=3000"])).is_none());
         assert!(wait(&plan("queue", &["params.drain-timeout=8"])).is_none());
-        let batch = plan("batch", &[]);
-        assert!(wait(&batch).is_some());
-        let mut stored = Plan::clone(&batch);
-        RunOptions::edit(&mut stored.target.options, |options| options.rules = None);
-        let batch = RunPlan::new(&stored);
-        assert!(wait(&batch).is_none() && extra_time(&batch).is_zero());
+        assert!(wait(&plan("batch", &[])).is_some());
     }
 
     #[test]

@@ -144,7 +144,7 @@ fn is_plan(file: &Path) -> bool {
     const MAX_BYTES: u64 = 1 << 20;
     file.extension().is_some_and(|extension| extension == "json")
         && file.metadata().is_ok_and(|it| it.is_file() && it.len() <= MAX_BYTES)
-        && std::fs::read(file).is_ok_and(|bytes| danso_vocab::codec::plan::read(&bytes).is_ok())
+        && std::fs::read(file).is_ok_and(|bytes| danso_migrate::plan(&bytes).is_ok())
 }
 
 fn can_be_planned(test: &str) -> bool {

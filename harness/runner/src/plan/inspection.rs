@@ -9,16 +9,15 @@ use danso_engine::target::parts::TargetParts;
 use danso_record::anomaly::{ASSERTION_VIOLATED, CHECK_VIOLATED, LOG_MATCHED};
 use danso_record::notes::late::max_wait;
 use danso_record::planned::check_repeats;
-use danso_vocab::Value;
-use danso_vocab::stored::RunPlan;
+use danso_vocab::{Plan, Value};
 
 /// The anomalies that an inspection can show.
 pub(crate) const ANOMALIES: [&str; 3] = [CHECK_VIOLATED, LOG_MATCHED, ASSERTION_VIOLATED];
 
 /// How long the checks of a plan may take together.
-pub(crate) fn max_time(plan: &RunPlan) -> Duration {
-    let checks = &plan.inspection().checks;
-    let deadline = plan.rules().unwrap_or_default().deadline;
+pub(crate) fn max_time(plan: &Plan) -> Duration {
+    let checks = &plan.inspection.checks;
+    let deadline = plan.rules.deadline;
     let time = |check: &Value| {
         let once = danso_adapters::check::timeout(check);
         if check_repeats(check) { max_wait(deadline, once) } else { once }
@@ -30,8 +29,8 @@ pub(crate) fn max_time(plan: &RunPlan) -> Duration {
 ///
 /// # Errors
 /// If a setting is invalid, or does not fit the target.
-pub fn build(plan: &RunPlan, target: &TargetParts) -> Result<Inspection, ConfigError> {
-    let request = plan.inspection();
+pub fn build(plan: &Plan, target: &TargetParts) -> Result<Inspection, ConfigError> {
+    let request = &plan.inspection;
     let unfit = |why: &str, key: &str| Err(ConfigError::new(why).at(key).at("expect"));
     if !request.logs_lack.is_empty() && !target.starts() && target.platform().is_none() {
         let why = "danso does not see the logs of a system that is already running: search them \
@@ -48,7 +47,7 @@ pub fn build(plan: &RunPlan, target: &TargetParts) -> Result<Inspection, ConfigE
         LogPattern::new(text).map_err(at)
     };
     let logs_lack = request.logs_lack.iter().enumerate().map(pattern).collect::<Result<_, _>>()?;
-    let mut settings = plan.target_options().clone();
+    let mut settings = plan.target.options.clone();
     settings.extend(request.dir.clone().map(|dir| ("dir".to_owned(), Value::Str(dir))));
     let checks = danso_adapters::check::build(&request.checks, &settings, plan.target.nodes())?;
     Ok(Inspection { checks, logs_lack, assertions: request.assertions })

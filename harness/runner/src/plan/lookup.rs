@@ -7,9 +7,8 @@ use std::sync::Arc;
 use danso_adapters::bundled;
 use danso_engine::target::parts::TargetParts;
 use danso_targets::{TARGETS, TargetSpec};
-use danso_vocab::Value;
-use danso_vocab::stored::RunPlan;
 use danso_vocab::suggest::no_such;
+use danso_vocab::{Plan, Value};
 use danso_workloads::custom::{self, Definition, TableError};
 use danso_workloads::{WORKLOADS, saga};
 
@@ -82,8 +81,8 @@ pub fn target(name: &str) -> Result<&'static TargetSpec, LookupError> {
 ///
 /// # Errors
 /// If there is no such target, or its options are invalid.
-pub fn build_target(plan: &RunPlan) -> Result<Arc<TargetParts>, LookupError> {
-    let (mut settings, plan) = (plan.target_options().clone(), &plan.target);
+pub fn build_target(plan: &Plan) -> Result<Arc<TargetParts>, LookupError> {
+    let (mut settings, plan) = (plan.target.options.clone(), &plan.target);
     let Some(kind) = danso_adapters::find(&plan.name) else {
         let client = bundled::take_client(&mut settings);
         let target = (target(&plan.name)?.build)(&settings)

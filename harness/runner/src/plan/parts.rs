@@ -13,7 +13,6 @@ use danso_engine::target::parts::TargetParts;
 use danso_record::notes::late::Wait;
 use danso_sandbox::task::lock;
 use danso_vocab::plan::WorkloadPlan;
-use danso_vocab::stored::{RunPlan, RunRule};
 use danso_vocab::workload::MakeGenerator;
 use danso_vocab::{ParamError, Params, Plan};
 use danso_workloads::UsedKeys;
@@ -40,8 +39,7 @@ pub fn stored_workload(plan: &Plan) -> anyhow::Result<(RunWorkload, Params)> {
              its history with --model (danso list models)"
         )),
     })?;
-    let plan = RunPlan::new(plan);
-    Ok((RunWorkload { rules: plan.rules(), ..workload }, Params::stored(closing::params(&plan))))
+    Ok((workload, Params::stored(closing::params(plan))))
 }
 
 /// Tries the parameters, which only generators validate.
@@ -104,7 +102,6 @@ impl Parts {
     /// # Errors
     /// As [`Parts::new`].
     pub fn with(plan: &Plan, own: &Overrides) -> anyhow::Result<Parts> {
-        let plan = &RunPlan::new(plan);
         let target = match &own.target {
             Some(target) => target.clone(),
             None => lookup::build_target(plan).map_err(usage)?,
@@ -123,7 +120,7 @@ impl Parts {
         let connect = own.connect.clone();
         let repetition =
             danso_judge::plan::closing::repetition(plan).filter(|_| own.workload.is_none());
-        let skips_unused_keys = own.workload.is_none() && plan.follows(RunRule::SkipUnusedKeys);
+        let skips_unused_keys = own.workload.is_none();
         Ok(Parts {
             target,
             workload,

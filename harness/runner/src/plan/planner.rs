@@ -16,7 +16,7 @@ use danso_engine::nemesis;
 use danso_engine::target::Connect;
 use danso_engine::target::parts::TargetParts;
 use danso_vocab::plan::{Expect, LoadPlan, TargetPlan, WorkloadPlan};
-use danso_vocab::stored::{Rules, RunOptions, RunPlan};
+use danso_vocab::stored::{ChosenSettings, Observation, RequestedFaults, Rules};
 use danso_vocab::{NodeId, ParamError, Params, Plan, Rng, Value, Workload};
 use danso_workloads::{WORKLOADS, standard_name};
 
@@ -196,19 +196,11 @@ fn draw_filled(spec: &Spec, own: &Overrides, seed: u64) -> anyhow::Result<Plan> 
         schedule.injections.iter_mut().for_each(|i| nemesis::require(&mut i.fault, rate));
     }
     let seeds = node_seeds(&rng, count);
-    let requires_points =
-        schedule.injections.iter().any(|it| danso_judge::plan::point_of(it).is_some());
-    let excludes_half_open = spec.excludes(Exclusion::HalfOpen);
-    let (rules, inspection) = (
-        Some(Rules { requires_points, excludes_half_open, ..spec.rules }),
-        spec.inspection_request(),
-    );
-    let options =
-        RunOptions { target: options, rules, requested, inspection, ..RunOptions::default() };
+    let names_points = schedule.injections.iter().any(|it| it.fault.trigger.point.is_some());
     let plan = Plan {
         name: spec.name.clone(),
         seed,
-        target: TargetPlan { name: spec.target.clone(), options: options.into_stored(), seeds },
+        target: TargetPlan { name: spec.target.clone(), options, seeds },
         workload: WorkloadPlan { name: workload.name.to_owned(), params: stored },
         load: LoadPlan {
             rate: spec.rate,
@@ -222,8 +214,14 @@ fn draw_filled(spec: &Spec, own: &Overrides, seed: u64) -> anyhow::Result<Plan> 
         schedule,
         left_out,
         expect,
+        rules: Rules { excludes_half_open: spec.excludes(Exclusion::HalfOpen), ..spec.rules },
+        requested: RequestedFaults { names_points, ..requested },
+        inspection: spec.inspection_request(),
+        settings: ChosenSettings::default(),
+        records_points: false,
+        observations: Observation::all(),
     };
-    inspection::build(&RunPlan::new(&plan), &target).map_err(|m| spec.report(&m))?;
+    inspection::build(&plan, &target).map_err(|m| spec.report(&m))?;
     Ok(plan)
 }
 

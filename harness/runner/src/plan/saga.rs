@@ -6,8 +6,7 @@ use std::time::{Duration, Instant};
 use danso_checkers::saga::SagaTable;
 use danso_engine::record::progress::Monitor;
 use danso_engine::run::{Generators, Identify};
-use danso_vocab::Params;
-use danso_vocab::stored::{RunPlan, RunRule};
+use danso_vocab::{Params, Plan};
 use danso_workloads::saga::{Environment, NAME, START, SagaRun};
 
 /// The generators of the load and of the closing phase of one run. The parameters are valid.
@@ -23,9 +22,9 @@ pub fn generators(
 }
 
 /// Finds the id of the saga that a call starts; `None` if the plan has no `[saga]`.
-pub(crate) fn identify(plan: &RunPlan) -> Option<Identify> {
-    let is_linked = plan.workload.name == NAME && plan.follows(RunRule::LinkCallsOfSagas);
-    let table = SagaTable::parse(&plan.workload.params).ok().filter(|_| is_linked)?;
+pub(crate) fn identify(plan: &Plan) -> Option<Identify> {
+    let is_saga = plan.workload.name == NAME;
+    let table = SagaTable::parse(&plan.workload.params).ok().filter(|_| is_saga)?;
     Some(Arc::new(move |call, result| match result {
         _ if call.f != START.f => None,
         None => call.key.clone(),

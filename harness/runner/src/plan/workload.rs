@@ -1,7 +1,6 @@
 //! [`RunWorkload`]: the workload of one test, with what a static [`Workload`] cannot hold.
 
 use danso_judge::plan::Operation;
-use danso_vocab::stored::Rules;
 use danso_vocab::{Name, OpSpec, Workload};
 use danso_workloads::custom::{self, Creation, Definition};
 use danso_workloads::is_optional;
@@ -13,8 +12,6 @@ pub struct RunWorkload {
     /// Its operations. `spec` lacks those that a test file declares.
     pub ops: Vec<Operation>,
     pub(crate) source: WorkloadSource,
-    /// The rules by which its checkers work; `None` for version 1.
-    pub(crate) rules: Option<Rules>,
 }
 
 /// Where a workload is defined.
@@ -36,12 +33,7 @@ impl RunWorkload {
             is_optional: is_optional(spec, op.f),
             ..Operation::new(op.f, op.reads)
         };
-        RunWorkload {
-            spec,
-            ops: spec.ops.iter().map(operation).collect(),
-            source,
-            rules: Some(Rules::default()),
-        }
+        RunWorkload { spec, ops: spec.ops.iter().map(operation).collect(), source }
     }
 
     /// The workload that `[workload]` describes.
@@ -55,7 +47,6 @@ impl RunWorkload {
         let ops = ops.collect();
         RunWorkload {
             spec: &custom::WORKLOAD,
-            rules: Some(Rules::default()),
             ops,
             source: WorkloadSource::Table(Box::new(definition)),
         }

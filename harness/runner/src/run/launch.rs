@@ -14,13 +14,12 @@ use danso_engine::target::capabilities::{Capabilities, Need};
 use danso_engine::{RunError, RunStats, Setup};
 use danso_judge::system::{NOTHING_CHECKS, judges_results};
 use danso_programs::model_program::ModelProgram;
-use danso_record::planned::idle_time;
 use danso_record::{Judgement, Timeline, released};
 use danso_sandbox::clock::skipping;
 use danso_sandbox::network::{
     Ability, Backend, Ip, Network, Prepared, Shortfall, Spec as NetworkSpec,
 };
-use danso_vocab::stored::{IdleTime, RunFacts, RunPlan, RunRule};
+use danso_vocab::stored::{IdleTime, Observation, RunFacts};
 use danso_vocab::{History, NodeId, Plan, Value, codec, warning};
 use danso_workloads::custom;
 
@@ -107,7 +106,7 @@ impl Launch<'_> {
         if let WorkloadSource::Table(definition) = &self.parts.workload.source {
             warnings.extend(definition.warnings());
             let checkers = (self.parts.workload.spec.checkers)(&self.parts.params);
-            if checkers.is_empty() && !judges_results(&RunPlan::new(self.plan)) {
+            if checkers.is_empty() && !judges_results(self.plan) {
                 // The verdict repeats it, so it is not stored.
                 self.observer.message(&format!("warning: {NOTHING_CHECKS}"));
             }
@@ -121,7 +120,7 @@ impl Launch<'_> {
         let run_dir = run_dir(self.out, self.plan)?;
         let _lock =
             RunLock::hold(run_dir.root()).with_context(|| run_dir.root().display().to_string())?;
-        if idle_time(self.plan) == IdleTime::Skipped {
+        if self.plan.rules.idle_time == IdleTime::Skipped {
             skipping::enter(self.exe, &run_dir.root().join("clock")).context("skip-idle")?;
         }
         let _log = log::start(&run_dir, self.observer)?;
@@ -221,7 +220,7 @@ impl Launch<'_> {
             rehearsal: self.rehearsal(run_dir),
             records_spellings: self.has_model_outside_python(),
             with_key,
-            identify: crate::plan::saga::identify(&RunPlan::new(self.plan)),
+            identify: crate::plan::saga::identify(self.plan),
             target: target.clone(),
             network,
             run_dir: run_dir.clone(),
@@ -231,8 +230,8 @@ impl Launch<'_> {
             load,
             pairs: pairs.map(|run| self.pair_load(run)),
             closing,
-            closing_timeout: danso_judge::plan::closing::timeout(&RunPlan::new(self.plan)),
-            closing_has_own_wait: crate::plan::closing::has_own_wait(&RunPlan::new(self.plan)),
+            closing_timeout: danso_judge::plan::closing::timeout(self.plan),
+            closing_has_own_wait: crate::plan::closing::has_own_wait(self.plan),
             late: late::effects(self.parts, again, run_dir, self.budget),
             inspection: self.parts.inspection.clone(),
             reads: workload.reads().cloned().collect(),
@@ -243,7 +242,7 @@ impl Launch<'_> {
             monitor: monitor.clone(),
         };
         let _activity = self.observer.begin(Activity::Running(monitor, self.plan.load.time));
-        danso_engine::run(&RunPlan::new(self.plan), setup)
+        danso_engine::run(self.plan, setup)
     }
 
     /// Whether the model is a program that may take each value as it was written.
@@ -264,14 +263,11 @@ impl Launch<'_> {
     /// Only the first operations of a test file are watched, and only if they are expected to be correct.
     fn rehearsal(&self, run_dir: &RunDir) -> Option<Rehearsal> {
         let WorkloadSource::Table(definition) = &self.parts.workload.source else { return None };
-        let plan = RunPlan::new(self.plan);
-        if plan.expect.verdict != danso_vocab::Verdict::Valid || !plan.follows(RunRule::Rehearsal) {
+        if self.plan.expect.verdict != danso_vocab::Verdict::Valid {
             return None;
         }
         // A run of a hunt must go on after a violation that is known.
-        let may_stop = self.test_file.is_some()
-            || self.live_check.is_some()
-            || !plan.follows(RunRule::WatchFirstOperations);
+        let may_stop = self.test_file.is_some() || self.live_check.is_some();
         // Without a model whose violations are final, only errors end the run.
         let check =
             if may_stop { LiveCheck::from_parts(self.parts, self.budget).ok() } else { None };
@@ -283,7 +279,7 @@ impl Launch<'_> {
         Some(Rehearsal {
             kinds: of_load.map(|op| op.name.clone().into()).collect(),
             is_violated: Arc::new(is_violated),
-            stops_at_crash: may_stop && plan.follows(RunRule::StopAtException),
+            stops_at_crash: may_stop,
             places: self.places.clone(),
         })
     }
@@ -306,7 +302,7 @@ impl Launch<'_> {
 /// Fails if this machine cannot run a plan, which may have been drawn on another one.
 fn ensure_supported(plan: &Plan, parts: &Parts, backend: Backend) -> anyhow::Result<()> {
     let capabilities = Capabilities::for_target(backend, &parts.target);
-    if idle_time(plan) == IdleTime::Skipped {
+    if plan.rules.idle_time == IdleTime::Skipped {
         capabilities.can_skip_time().map_err(|why| usage(format!("skip-idle: {why}")))?;
     }
     if plan.ipv6 {
@@ -319,8 +315,7 @@ fn ensure_supported(plan: &Plan, parts: &Parts, backend: Backend) -> anyhow::Res
         let fault = &injection.fault;
         let nemesis =
             nemesis::find(&fault.kind).ok_or_else(|| usage(nemesis::unknown_kind(&fault.kind)))?;
-        let args = fault.args.map().cloned().unwrap_or_default();
-        nemesis::available(nemesis, &args, &context)
+        nemesis::available(nemesis, &fault.all_args(), &context)
             .map_err(|e| usage(format!("{}: {e}", injection.id)))?;
     }
     Ok(())
@@ -335,7 +330,9 @@ fn run_dir(out: &Path, plan: &Plan) -> anyhow::Result<RunDir> {
     let name = run_name::folder(out, plan);
     let run_dir =
         RunDir::create(out, &name, &format!("{stamp}-{}", plan.seed)).map_err(unwritable)?;
-    std::fs::write(run_dir.plan(), codec::plan::write(plan)).map_err(unwritable)?;
+    // The plan may be that of an earlier release, but this danso makes the run.
+    let plan = Plan { observations: Observation::all(), ..plan.clone() };
+    std::fs::write(run_dir.plan(), codec::plan::write(&plan)).map_err(unwritable)?;
     Ok(run_dir)
 }
 

@@ -10,7 +10,6 @@ use std::time::Duration;
 use danso_engine::record::progress::Interrupt;
 use danso_record::Judgement;
 use danso_vocab::Plan;
-use danso_vocab::stored::RunPlan;
 use danso_vocab::words::counted;
 
 use crate::common::observer::{Activity, Observer};
@@ -83,7 +82,7 @@ impl Repeat<'_> {
                 out: &self.out.join(number.to_string()),
                 timeout: Some(
                     (self.plan.load.time * 2 + MAX_OVERHEAD)
-                        .saturating_add(closing::extra_time(&RunPlan::new(self.plan))),
+                        .saturating_add(closing::extra_time(self.plan)),
                 ),
             };
             let attempt = Attempt { number, ended: child::run(&spec, self.interrupt)? };

@@ -39,5 +39,5 @@ fn test_file(plan: &Plan) -> Option<PathBuf> {
 fn first_test(folder: &Path) -> Option<PathBuf> {
     let plans = std::fs::read_dir(folder).ok()?.flatten().map(|run| run.path().join("plan.json"));
     let oldest = plans.filter(|plan| plan.exists()).min()?;
-    test_file(&codec::plan::read(&std::fs::read(oldest).ok()?).ok()?)
+    test_file(&danso_migrate::plan(&std::fs::read(oldest).ok()?).ok()?)
 }

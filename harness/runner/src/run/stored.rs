@@ -22,7 +22,7 @@ pub fn read(run: &Path) -> anyhow::Result<(Plan, Option<Judgement>)> {
     const FIX: &str = "name a run folder, or its plan.json (a test file is for `danso run`)";
     let bytes = read(&file, FIX)?;
     let place = |e: codec::ReadError| usage(format!("{}: {e}; {FIX}", file.display()));
-    let plan = codec::plan::read(&bytes).map_err(place)?;
+    let plan = danso_migrate::plan(&bytes).map_err(place)?;
     let file = run.join("results.json");
     if !file.is_file() {
         return Ok((plan, None));

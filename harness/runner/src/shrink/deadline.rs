@@ -7,9 +7,8 @@ use std::time::Duration;
 use danso_checkers::late::{MISSING, PERMANENT};
 use danso_record::anomaly::{CHECK_VIOLATED, NO_RECOVERY, OPEN_SAGA};
 use danso_record::notes::late::{AGREEING_ROUNDS, Ending, Round, Wait};
-use danso_record::planned::idle_time;
 use danso_record::{Anomaly, Judgement};
-use danso_vocab::stored::{IdleTime, RunOptions, RunPlan};
+use danso_vocab::stored::IdleTime;
 use danso_vocab::time::parse_duration;
 use danso_vocab::{History, Plan};
 use danso_workloads::saga;
@@ -46,13 +45,11 @@ pub fn for_reruns(
     judgement: &Judgement,
 ) -> anyhow::Result<Option<Duration>> {
     // What shows only late would not recur, and the wait is short anyway.
-    if idle_time(plan) != IdleTime::Avoided {
+    if plan.rules.idle_time != IdleTime::Avoided {
         return Ok(None);
     }
-    let Some(real) = of_plan(plan) else { return Ok(None) };
-    let plan = &RunPlan::new(plan);
-    let Some(rules) = plan.rules() else { return Ok(None) };
-    let checks = 0..plan.inspection().checks.len();
+    let (real, rules) = (of_plan(plan), plan.rules);
+    let checks = 0..plan.inspection.checks.len();
     let waits = checks.map(|check| Wait::new(Some(check), rules.deadline, AGREEING_ROUNDS));
     let waits =
         waits.chain(danso_judge::plan::closing::wait(plan)).map(|wait| wait.recorded(history));
@@ -84,23 +81,20 @@ pub fn saga_recovery(plan: &Plan) -> Option<Duration> {
     parse_duration(plan.workload.params.get(SAGA_RECOVERY)?.str()?).ok()
 }
 
-/// The deadline of a plan; `None` for those of the first release.
-pub fn of_plan(plan: &Plan) -> Option<Duration> {
-    let rules = RunOptions::from_plan(plan).rules?;
-    Some(saga_recovery(plan).unwrap_or(rules.deadline))
+/// The deadline of a plan.
+pub fn of_plan(plan: &Plan) -> Duration {
+    saga_recovery(plan).unwrap_or(plan.rules.deadline)
 }
 
 /// The plan with this deadline, if one is given.
 pub fn with_deadline(plan: &Plan, deadline: Option<Duration>) -> Plan {
     let mut plan = plan.clone();
-    let Some(deadline) = deadline.filter(|it| Some(*it) != of_plan(&plan)) else { return plan };
+    let Some(deadline) = deadline.filter(|it| *it != of_plan(&plan)) else { return plan };
     if saga_recovery(&plan).is_some() {
         let time = format!("{}ms", deadline.as_millis());
         plan.workload.params.insert(SAGA_RECOVERY.to_owned(), time.into());
     } else {
-        RunOptions::edit(&mut plan.target.options, |options| {
-            options.rules.iter_mut().for_each(|rules| rules.deadline = deadline);
-        });
+        plan.rules.deadline = deadline;
     }
     plan
 }
@@ -131,7 +125,7 @@ pub fn least_time(plan: &Plan, wait: Duration) -> Duration {
     } else {
         plan.load.time
     };
-    if idle_time(plan) == IdleTime::Skipped {
+    if plan.rules.idle_time == IdleTime::Skipped {
         return load.min(BUSY_LOAD) + (load + wait) / USUAL_SPEED;
     }
     load + wait
@@ -169,8 +163,8 @@ mod tests {
         let run = judgement("saga", &[&anomaly(OPEN_SAGA[0], &[])]);
         let short = with_deadline(&plan, for_reruns(&plan, &History::default(), &run).unwrap());
         assert_eq!(saga_recovery(&short), Some(Duration::from_secs(15)));
-        assert_eq!(short.target, plan.target);
-        assert_eq!(with_deadline(&plan, of_plan(&plan)), plan);
+        assert_eq!(short.rules, plan.rules);
+        assert_eq!(with_deadline(&plan, Some(of_plan(&plan))), plan);
     }
 
     #[test]

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use danso_record::anomaly::NO_RECOVERY;
 use danso_record::{Judgement, Symptom};
-use danso_vocab::stored::{Promise, RunOptions};
+use danso_vocab::stored::Promise;
 use danso_vocab::{Plan, Value, Verdict};
 
 use super::{sequence, test_file};
@@ -87,7 +87,7 @@ impl RegressionTest<'_> {
                 let file = test.with_extension("json");
                 child::write_plan(small, &file)?;
                 observer.message(&format!("note: no test file: {why:#}"));
-                let of_checks = RunOptions::from_plan(small).inspection.dir;
+                let of_checks = small.inspection.dir.clone();
                 let dir = small.target.options.get("dir").and_then(Value::str);
                 if let Some(dir) = dir.or(of_checks.as_deref()) {
                     observer.message(&format!(
@@ -113,13 +113,11 @@ fn expect(plan: &mut Plan, wanted: &BTreeSet<String>, symptoms: &BTreeSet<Sympto
     plan.expect.anomalies = if planted { wanted.iter().cloned().collect() } else { Vec::new() };
     // The test promises what a hunt has assumed only if its anomaly needs that.
     let promise = if wanted.contains(NO_RECOVERY) { Promise::Test } else { Promise::None };
-    RunOptions::edit(&mut plan.target.options, |options| {
-        options.inspection.finding =
-            if planted { Vec::new() } else { symptoms.iter().map(Symptom::to_string).collect() };
-        if let Some(rules) = options.rules.as_mut().filter(|it| it.promise == Promise::Hunt) {
-            rules.promise = promise;
-        }
-    });
+    plan.inspection.finding =
+        if planted { Vec::new() } else { symptoms.iter().map(Symptom::to_string).collect() };
+    if plan.rules.promise == Promise::Hunt {
+        plan.rules.promise = promise;
+    }
 }
 
 #[cfg(test)]

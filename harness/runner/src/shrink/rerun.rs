@@ -22,7 +22,6 @@ use danso_engine::record::progress::Interrupt;
 use danso_judge::plan::pairs;
 use danso_record::explanation::Explanation;
 use danso_record::{Judgement, Symptom};
-use danso_vocab::stored::RunOptions;
 use danso_vocab::{Plan, Verdict};
 
 use self::runner::{Confirmed, Runner, SearchLimits, Shrunk};
@@ -118,7 +117,7 @@ pub fn shrink(
     }
     let mut plan = in_milliseconds(&original);
     // Hunts record all points. A test needs only those of its faults, which are recorded anyway.
-    RunOptions::edit(&mut plan.target.options, |options| options.records_points = false);
+    plan.records_points = false;
     let explanation = explanation_of(&judgement, &sought).cloned().unwrap_or_default();
     let Some((smallest, relevance)) = runner.smallest(&plan, &explanation)? else {
         mention_others(&runner.others, &judgement, observer);

@@ -8,7 +8,7 @@
 use std::cmp::Reverse;
 use std::time::Duration;
 
-use danso_engine::nemesis::{self, Trigger, after_ready, set_after_ready};
+use danso_engine::nemesis::{self, after_ready, set_after_ready};
 use danso_record::explanation::Explanation;
 use danso_vocab::words::counted;
 use danso_vocab::{Injection, Plan, Schedule, Start, Time};
@@ -64,7 +64,7 @@ pub fn described(plan: &Plan) -> String {
         }
         n => counted(n, "fault"),
     };
-    let points = all.iter().filter_map(|injection| Trigger::from_fault(&injection.fault).point);
+    let points = all.iter().filter_map(|injection| injection.fault.trigger.point.clone());
     let injections = match &points.collect::<Vec<_>>()[..] {
         [at] if at.nth == 1 && at.hold.is_zero() => format!("{injections} at `{}`", at.point),
         [at] => format!("{injections} at `{}` (nth {}, hold {:?})", at.point, at.nth, at.hold),
@@ -223,7 +223,7 @@ impl<R: FnMut(&Plan) -> anyhow::Result<Recurrence>> Search<R> {
         self.drop_injections(0)?;
         // Timed faults may cause the anomaly on their own.
         let mut timed = self.best.schedule.injections.clone();
-        timed.retain(|injection| Trigger::from_fault(&injection.fault).is_timed());
+        timed.retain(|injection| injection.fault.trigger.is_timed());
         if !timed.is_empty() && self.consider(with(&self.best, timed))? {
             return Ok(());
         }
@@ -387,7 +387,7 @@ fn rounded(time: Duration) -> Duration {
 
 #[cfg(test)]
 mod tests {
-    use danso_vocab::plan::{Expect, LoadPlan, Resilience, TargetPlan, WorkloadPlan};
+    use danso_vocab::plan::{LoadPlan, Resilience, TargetPlan, WorkloadPlan};
     use danso_vocab::{Fault, FaultId, NodeId, Nodes, Value};
 
     use super::*;
@@ -395,38 +395,30 @@ mod tests {
     fn injection(kind: &'static str, at: u64, lasts: u64) -> Injection {
         Injection {
             id: FaultId(0),
-            fault: Fault {
-                kind: kind.into(),
-                nodes: Nodes::These(vec![NodeId(1)]),
-                args: Value::from_entries([]),
-            },
+            fault: Fault::new(kind, Nodes::These(vec![NodeId(1)]), Value::from_entries([])),
             start: Start::At(Time::from(Duration::from_millis(at))),
             lasts: Duration::from_millis(lasts),
         }
     }
 
     fn plan(injections: Vec<Injection>) -> Plan {
+        let target = TargetPlan {
+            name: "raft-kv".to_owned(),
+            options: Default::default(),
+            seeds: vec![1; 3],
+        };
+        let workload = WorkloadPlan { name: "register".to_owned(), params: Default::default() };
+        let load = LoadPlan {
+            rate: None,
+            time: Duration::from_secs(60),
+            timeout: Duration::from_secs(1),
+            streams: (0..10).collect(),
+            resilience: Resilience::default(),
+        };
         Plan {
-            name: "test".to_owned(),
             seed: 1,
-            target: TargetPlan {
-                name: "raft-kv".to_owned(),
-                options: Default::default(),
-                seeds: vec![1; 3],
-            },
-            workload: WorkloadPlan { name: "register".to_owned(), params: Default::default() },
-            load: LoadPlan {
-                rate: None,
-                time: Duration::from_secs(60),
-                timeout: Duration::from_secs(1),
-                streams: (0..10).collect(),
-                resilience: Resilience::default(),
-            },
-            network: "auto".to_owned(),
-            ipv6: false,
             schedule: Schedule::new(injections),
-            left_out: Vec::new(),
-            expect: Expect::default(),
+            ..Plan::new("test", target, workload, load)
         }
     }
 

@@ -9,18 +9,18 @@ use danso_vocab::{Injection, Plan, Schedule};
 
 /// Whether any injection has a time that is not known in advance.
 pub(super) fn has_events(injections: &[Injection]) -> bool {
-    injections.iter().any(|injection| !Trigger::from_fault(&injection.fault).is_timed())
+    injections.iter().any(|injection| !injection.fault.trigger.is_timed())
 }
 
 /// Whether any injection begins at a point.
 pub(super) fn has_point(injections: &[Injection]) -> bool {
-    injections.iter().any(|injection| Trigger::from_fault(&injection.fault).point.is_some())
+    injections.iter().any(|injection| injection.fault.trigger.point.is_some())
 }
 
 /// The injections without those in `removed`, and without their follow-ups. One that waited for a
 /// removed sequence to finish takes its place, and the last sequence still ends the load.
 pub(super) fn without(injections: &[Injection], removed: Range<usize>) -> Vec<Injection> {
-    let mut triggers: Vec<_> = injections.iter().map(|i| Trigger::from_fault(&i.fault)).collect();
+    let mut triggers: Vec<_> = injections.iter().map(|i| i.fault.trigger.clone()).collect();
     for gone in removed.clone() {
         let Trigger { label, after, ends_load, .. } = triggers[gone].clone();
         let earlier = after.filter(|(_, when)| *when == When::Finished);
@@ -38,7 +38,7 @@ pub(super) fn without(injections: &[Injection], removed: Range<usize>) -> Vec<In
         }
     }
     let mut left = injections.to_vec();
-    left.iter_mut().zip(&triggers).for_each(|(it, trigger)| trigger.store(&mut it.fault));
+    left.iter_mut().zip(triggers).for_each(|(it, trigger)| it.fault.set_trigger(trigger));
     left.drain(removed);
     nemesis::drop_orphans(&mut left);
     nemesis::drop_unused_labels(&mut left);
@@ -73,23 +73,22 @@ pub(super) const WAYS: usize = SIMPLIFICATIONS.len();
 
 /// The injection with a simpler trigger, or unchanged if this way does not apply to it.
 pub(super) fn simplified(injection: &Injection, way: usize) -> Injection {
-    let (mut simpler, mut trigger) = (injection.clone(), Trigger::from_fault(&injection.fault));
-    SIMPLIFICATIONS[way](&mut trigger);
-    trigger.store(&mut simpler.fault);
+    let mut simpler = injection.clone();
+    SIMPLIFICATIONS[way](&mut simpler.fault.trigger);
     simpler
 }
 
 /// The injections, of which the last sequence ends the load, so that the time of the load is only a
 /// limit. `None` if one does already, or the last injection is not part of a sequence.
 pub(super) fn ending_load(injections: &[Injection]) -> Option<Vec<Injection>> {
-    let triggers: Vec<_> = injections.iter().map(|i| Trigger::from_fault(&i.fault)).collect();
+    let triggers: Vec<_> = injections.iter().map(|i| i.fault.trigger.clone()).collect();
     let is_first = |it: &Trigger| it.after.as_ref().is_none_or(|(_, when)| *when == When::Finished);
     let last = triggers.iter().rposition(is_first)?;
     if triggers.iter().any(|it| it.ends_load) || triggers[last].is_timed() {
         return None;
     }
     let mut ending = injections.to_vec();
-    Trigger { ends_load: true, ..triggers[last].clone() }.store(&mut ending[last].fault);
+    ending[last].fault.trigger.ends_load = true;
     Some(ending)
 }
 
@@ -103,10 +102,10 @@ mod tests {
     fn injections(all: &[(&str, Option<(&str, When)>)]) -> Vec<Injection> {
         let injection = |(label, after): &(&str, Option<(&str, When)>)| {
             let args = Value::from_entries([]);
-            let mut fault = Fault { kind: (*label).to_owned().into(), nodes: Nodes::Speaker, args };
+            let mut fault = Fault::new((*label).to_owned(), Nodes::Speaker, args);
             let after = after.map(|(label, when)| (label.to_owned(), when));
             let (ends_load, label) = (*label == "c", Some((*label).to_owned()));
-            Trigger { label, after, ends_load, ..Trigger::default() }.store(&mut fault);
+            fault.set_trigger(Trigger { label, after, ends_load, ..Trigger::default() });
             Injection { id: FaultId(0), fault, start: Start::At(Time::ZERO), lasts: Duration::ZERO }
         };
         all.iter().map(injection).collect()
@@ -123,7 +122,7 @@ mod tests {
         ]);
         let left = |removed| {
             let words = |injection: &Injection| {
-                let Trigger { after, ends_load, .. } = Trigger::from_fault(&injection.fault);
+                let Trigger { after, ends_load, .. } = injection.fault.trigger.clone();
                 let after = after.map_or_else(String::new, |(label, _)| format!("<{label}"));
                 format!("{}{after}{}", injection.fault.kind, if ends_load { "." } else { "" })
             };

@@ -10,7 +10,6 @@
 use std::collections::BTreeMap;
 
 use danso_engine::nemesis;
-use danso_vocab::stored::RunOptions;
 use danso_vocab::{Injection, NodeId, Nodes, Plan, Rng, Schedule, Value};
 
 use super::schedule::Recurrence;
@@ -31,7 +30,7 @@ pub struct Relevance {
 impl Relevance {
     /// Nothing is known yet about the settings of this plan.
     pub fn new(plan: &Plan) -> Relevance {
-        let changed = RunOptions::from_plan(plan).settings.changed().into_keys().collect();
+        let changed = plan.settings.changed().into_keys().collect();
         Relevance { changed, needed: BTreeMap::new() }
     }
 
@@ -47,7 +46,7 @@ impl Relevance {
 
     /// Which settings matter, in one line; `plan` is the one that was kept in the end.
     pub fn described(&self, plan: &Plan) -> Option<String> {
-        let left = RunOptions::from_plan(plan).settings.changed();
+        let left = plan.settings.changed();
         let reset = self.changed.iter().filter(|name| !left.contains_key(*name));
         let reset = reset.cloned().collect::<Vec<_>>().join(", ");
         let (needed, open): (Choice, Choice) =
@@ -69,7 +68,7 @@ pub fn to_defaults(
     recurs: &mut dyn FnMut(&Plan) -> anyhow::Result<Recurrence>,
 ) -> anyhow::Result<(Plan, Relevance)> {
     let (mut best, mut relevance) = (plan.clone(), Relevance::new(plan));
-    let fixed = RunOptions::from_plan(plan).settings.fixed;
+    let fixed = &plan.settings.fixed;
     let free: Vec<String> =
         relevance.changed.iter().filter(|name| !fixed.contains(name)).cloned().collect();
     // The number of nodes changes the meaning of the faults too, so it is tried alone, and last.
@@ -100,12 +99,12 @@ pub fn to_defaults(
 
 /// The plan with the defaults of these settings.
 fn with_defaults(plan: &Plan, names: &[String]) -> Plan {
-    let (mut plan, mut chosen) = (plan.clone(), RunOptions::from_plan(plan).settings);
-    let defaults = chosen.defaults.clone().into_iter();
-    chosen.choice.extend(defaults.filter(|(name, _)| names.contains(name)));
-    settings::apply(&chosen, &chosen.choice, &mut plan.target.options, &mut plan.workload.params);
-    let count = chosen.choice.get(NODES).and_then(Value::int).and_then(|n| u16::try_from(n).ok());
-    RunOptions::edit(&mut plan.target.options, |options| options.settings = chosen);
+    let (mut plan, mut choice) = (plan.clone(), plan.settings.choice.clone());
+    let defaults = plan.settings.defaults.clone().into_iter();
+    choice.extend(defaults.filter(|(name, _)| names.contains(name)));
+    settings::apply_to_plan(&choice, &mut plan);
+    let count = choice.get(NODES).and_then(Value::int).and_then(|n| u16::try_from(n).ok());
+    plan.settings.choice = choice;
     if let Some(count) = count.filter(|count| *count != plan.target.nodes()) {
         plan.target.seeds = node_seeds(&Rng::new(plan.seed), count);
         plan.schedule = within(&plan.schedule, count);
@@ -136,6 +135,11 @@ fn within(schedule: &Schedule, count: u16) -> Schedule {
             nodes.first()?;
         }
         injection.fault.args = renamed(&injection.fault.args, &new_names)?;
+        if let Some(nodes) =
+            injection.fault.trigger.point.as_mut().and_then(|at| at.reached_by.as_mut())
+        {
+            *nodes = renamed(nodes, &new_names)?;
+        }
         Some(injection)
     };
     let mut injections = schedule.injections.iter().filter_map(moved).collect();

@@ -14,11 +14,8 @@ use danso_engine::nemesis;
 use danso_judge::plan::table_of;
 use danso_programs::model_program;
 use danso_record::fault_kind;
-use danso_record::planned::idle_time;
 use danso_vocab::plan::{Expect, Resilience};
-use danso_vocab::stored::{
-    ChosenSettings, IdleTime, InspectionRequest, Promise, Rules, RunOptions,
-};
+use danso_vocab::stored::{IdleTime, InspectionRequest, Promise, Rules};
 use danso_vocab::{Fault, Injection, Nodes, Plan, Start, Value, Verdict};
 use toml_edit::{DocumentMut, Item, Table};
 
@@ -71,7 +68,7 @@ pub fn write(
 fn smallest(plan: &Plan, base: Option<&base::Base>, path: &Path) -> anyhow::Result<TestFile> {
     let round_trip = RoundTrip { plan, path: path.with_extension("try.toml") };
     let mut file = settings::with_settings(plan);
-    if RunOptions::from_plan(plan).rules.is_some_and(|rules| rules.excludes_half_open) {
+    if plan.rules.excludes_half_open {
         let exclude = Value::List(vec!["half-open".into()]);
         file.top.push(("hunt", Value::Map([("exclude".to_owned(), exclude)].into())));
     }
@@ -149,29 +146,11 @@ impl RoundTrip<'_> {
     /// Fails unless this draws the plan.
     fn draws(&self, file: &TestFile) -> anyhow::Result<()> {
         let (drawn, plan) = (self.drawn(file)?, self.plan);
-        // The values of the settings are filled in; their defaults may differ.
-        let mut targets = [drawn.target.clone(), plan.target.clone()];
-        for options in targets.iter_mut().map(|target| &mut target.options) {
-            RunOptions::edit(options, |options| {
-                options.settings = ChosenSettings::default();
-                options.requested = Default::default();
-                // A test file always gets the current rules.
-                let Rules { deadline, promise, excludes_half_open, idle_time, .. } =
-                    options.rules.unwrap_or_default();
-                // A test that sets the deadline also promises it.
-                let is_set = promise == Promise::Test || deadline != Rules::default().deadline;
-                let promise = if is_set { Promise::Test } else { Promise::None };
-                options.rules = Some(Rules {
-                    deadline,
-                    promise,
-                    excludes_half_open,
-                    idle_time,
-                    ..Rules::default()
-                });
-            });
-        }
         let differs = [
-            ("the target", targets[0] != targets[1]),
+            ("the target", drawn.target != plan.target),
+            ("the checks", drawn.inspection != plan.inspection),
+            ("the rules", written_rules(drawn.rules) != written_rules(plan.rules)),
+            ("the recording of points", drawn.records_points != plan.records_points),
             ("the workload", drawn.workload != plan.workload),
             ("the load", drawn.load != plan.load),
             ("the network", (drawn.network != plan.network) || drawn.ipv6 != plan.ipv6),
@@ -231,6 +210,12 @@ fn remove(table: &mut BTreeMap<String, Value>, path: &[String]) -> Option<Value>
     }
 }
 
+/// The rules that a test file can state: one that sets the deadline also promises it.
+fn written_rules(rules: Rules) -> Rules {
+    let is_set = rules.promise == Promise::Test || rules.deadline != Rules::default().deadline;
+    Rules { promise: if is_set { Promise::Test } else { Promise::None }, ..rules }
+}
+
 /// Everything but the faults.
 fn without_faults(plan: &Plan) -> TestFile {
     let mut file = TestFile::default();
@@ -244,8 +229,8 @@ fn without_faults(plan: &Plan) -> TestFile {
     if plan.network != "auto" {
         file.top.push(("network", plan.network.as_str().into()));
     }
-    if idle_time(plan) != IdleTime::Avoided {
-        file.top.push(("skip-idle", idle_time(plan).value()));
+    if plan.rules.idle_time != IdleTime::Avoided {
+        file.top.push(("skip-idle", plan.rules.idle_time.value()));
     }
     if plan.ipv6 {
         file.top.push(("ip", "v6".into()));
@@ -269,15 +254,14 @@ fn without_faults(plan: &Plan) -> TestFile {
     if load.resilience != Resilience::default() {
         put("client", resilience(&load.resilience));
     }
-    let RunOptions { target, rules, inspection, .. } = RunOptions::from_plan(plan);
-    let mut options = given(&target);
-    let InspectionRequest { checks, logs_lack, assertions, refusals, finding, .. } = inspection;
+    let mut options = given(&plan.target.options);
+    let InspectionRequest { checks, logs_lack, assertions, refusals, finding, .. } =
+        plan.inspection.clone();
     file.expect.extend((!finding.is_empty()).then(|| ("finding".to_owned(), finding.into())));
     file.expect.extend(refusals.map(|refusals| ("refusals".to_owned(), refusals.into())));
-    let rules = rules.filter(|rules| {
-        rules.promise == Promise::Test || rules.deadline != Rules::default().deadline
-    });
-    file.expect.extend(rules.map(|rules| ("deadline".to_owned(), time(rules.deadline))));
+    if written_rules(plan.rules).promise == Promise::Test {
+        file.expect.insert("deadline".to_owned(), time(plan.rules.deadline));
+    }
     file.checks = checks;
     file.expect.extend((!logs_lack.is_empty()).then(|| ("logs-lack".to_owned(), logs_lack.into())));
     file.expect.extend(assertions.then(|| ("assertions".to_owned(), true.into())));
@@ -352,7 +336,7 @@ fn candidate_args(injection: &Injection) -> Vec<BTreeMap<String, Value>> {
         }
     };
     timing.insert("at".to_owned(), vec![time(at.since_start())].into());
-    let trigger = nemesis::Trigger::from_fault(&injection.fault);
+    let trigger = &injection.fault.trigger;
     let nodes: Value = match &injection.fault.nodes {
         Nodes::These(nodes) => {
             Value::List(nodes.iter().map(|node| node.to_string().into()).collect())
@@ -367,7 +351,7 @@ fn candidate_args(injection: &Injection) -> Vec<BTreeMap<String, Value>> {
         if nodes {
             all.insert("nodes".to_owned(), own);
         }
-        trigger.rename_for_test_file(&mut all);
+        trigger.add_to_request(&mut all);
         all
     };
     let mut candidates = vec![with(&drawn, true, nodes), with(&drawn, false, Value::Nil)];
@@ -417,12 +401,13 @@ fn same_schedule(one: &Plan, other: &Plan) -> bool {
 fn same(one: &Injection, other: &Injection) -> bool {
     let timing = one.start == other.start && one.lasts == other.lasts;
     let (one, other) = (&one.fault, &other.fault);
-    let trigger = nemesis::Trigger::from_fault(one);
-    if !timing || one.kind != other.kind || trigger != nemesis::Trigger::from_fault(other) {
+    if !timing || one.kind != other.kind || one.trigger != other.trigger {
         return false;
     }
     // By default, a point is watched on the nodes of its fault.
-    if trigger.point.is_some_and(|at| at.reached_by.is_none()) && one.nodes != other.nodes {
+    if one.trigger.point.as_ref().is_some_and(|at| at.reached_by.is_none())
+        && one.nodes != other.nodes
+    {
         return false;
     }
     match (one.args.get("cut"), other.args.get("cut")) {

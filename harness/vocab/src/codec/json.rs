@@ -58,6 +58,18 @@ impl<'de> Deserialize<'de> for FromJson {
     }
 }
 
+impl Serialize for Value {
+    fn serialize<S: Serializer>(&self, out: S) -> Result<S::Ok, S::Error> {
+        AsJson(self).serialize(out)
+    }
+}
+
+impl<'de> Deserialize<'de> for Value {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        FromJson::deserialize(from).map(|read| read.0)
+    }
+}
+
 struct InVisitor;
 
 impl<'de> Visitor<'de> for InVisitor {

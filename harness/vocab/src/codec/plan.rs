@@ -1,85 +1,79 @@
 //! `plan.json`: a [`Plan`], complete and in a fixed order, so that equal plans are equal bytes.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::json::{AsJson, FromJson, in_map, out_map};
-use super::{FORMAT, ReadError, check_format};
-use crate::plan::{Expect, LoadPlan, Resilience, TargetPlan, WorkloadPlan};
-use crate::stored::RunOptions;
+use super::{ReadError, is_default, nanos};
+use crate::plan::{Expect, LoadPlan, TargetPlan, WorkloadPlan};
+use crate::stored::trigger::Trigger;
+use crate::stored::{ChosenSettings, InspectionRequest, Observation, RequestedFaults, Rules};
 use crate::{
     Fault, FaultId, Injection, NodeId, Nodes, Plan, Schedule, Start, Time, Value, Verdict,
 };
 
-/// The content of the file, written (`V` = [`AsJson`]) or read (`V` = [`FromJson`]).
+/// The version of the format.
+pub const FORMAT: u32 = 2;
+
+/// The content of the file.
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Stored<S: Ord, V> {
+struct Stored {
     format: u32,
     name: String,
     seed: u64,
-    target: Named<S, V>,
+    target: StoredTarget,
     node_seeds: Vec<u64>,
-    workload: Named<S, V>,
-    load: StoredLoad,
+    workload: WorkloadPlan,
+    load: LoadPlan,
     network: String,
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[serde(default, skip_serializing_if = "is_default")]
     ipv6: bool,
-    schedule: Vec<StoredInjection<V>>,
+    schedule: Vec<StoredInjection>,
     left_out: Vec<String>,
     expect: StoredExpect,
+    rules: Rules,
+    #[serde(default, skip_serializing_if = "is_default")]
+    requested: RequestedFaults,
+    #[serde(default, skip_serializing_if = "is_default")]
+    inspection: InspectionRequest,
+    #[serde(default, skip_serializing_if = "is_default")]
+    settings: ChosenSettings,
+    #[serde(default, skip_serializing_if = "is_default")]
+    records_points: bool,
+    observations: BTreeSet<Observation>,
 }
 
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Named<S: Ord, V> {
+struct StoredTarget {
     name: String,
-    params: BTreeMap<S, V>,
+    params: BTreeMap<String, Value>,
 }
 
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct StoredLoad {
-    rate: Option<u32>,
-    time_ns: u64,
-    timeout_ns: u64,
-    streams: Vec<u64>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    resilience: Option<StoredResilience>,
-}
-
-#[derive(Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-struct StoredResilience {
-    attempt_ns: Option<u64>,
-    retries: u32,
-    backoff_ns: u64,
-    most_ns: u64,
-    breaker: u32,
-    open_ns: u64,
-    bulkhead: u32,
-}
-
-#[derive(Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-struct StoredInjection<V> {
+struct StoredInjection {
     id: u32,
     kind: String,
     nodes: StoredNodes,
-    args: V,
+    args: Value,
+    #[serde(default, skip_serializing_if = "is_default")]
+    trigger: BTreeMap<String, Value>,
     start_ns: u64,
     #[serde(skip_serializing_if = "Option::is_none", default)]
-    on_log: Option<StoredTrigger>,
-    lasts_ns: u64,
+    on_log: Option<StoredLogLine>,
+    #[serde(rename = "lasts_ns", with = "nanos")]
+    lasts: Duration,
 }
 
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct StoredTrigger {
+struct StoredLogLine {
     text: String,
-    delay_ns: u64,
+    #[serde(rename = "delay_ns", with = "nanos")]
+    delay: Duration,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -101,98 +95,69 @@ struct StoredExpect {
 
 /// The bytes of `plan.json`.
 pub fn write(plan: &Plan) -> Vec<u8> {
+    let plan = plan.clone();
     let stored = Stored {
         format: FORMAT,
-        name: plan.name.clone(),
+        name: plan.name,
         seed: plan.seed,
-        target: Named { name: plan.target.name.clone(), params: out_map(&plan.target.options) },
-        node_seeds: plan.target.seeds.clone(),
-        workload: Named {
-            name: plan.workload.name.clone(),
-            params: out_map(&plan.workload.params),
-        },
-        load: StoredLoad {
-            rate: plan.load.rate,
-            time_ns: Time::from(plan.load.time).0,
-            timeout_ns: Time::from(plan.load.timeout).0,
-            streams: plan.load.streams.clone(),
-            resilience: store_resilience(&plan.load.resilience),
-        },
-        network: plan.network.clone(),
+        target: StoredTarget { name: plan.target.name, params: plan.target.options },
+        node_seeds: plan.target.seeds,
+        workload: plan.workload,
+        load: plan.load,
+        network: plan.network,
         ipv6: plan.ipv6,
-        schedule: plan.schedule.injections.iter().map(store_injection).collect(),
-        left_out: plan.left_out.clone(),
+        schedule: plan.schedule.injections.into_iter().map(store_injection).collect(),
+        left_out: plan.left_out,
         expect: StoredExpect {
             verdict: plan.expect.verdict.word().to_owned(),
-            anomalies: plan.expect.anomalies.clone(),
+            anomalies: plan.expect.anomalies,
             ok_rate: plan.expect.ok_rate,
             min_ops: plan.expect.min_ops,
         },
+        rules: plan.rules,
+        requested: plan.requested,
+        inspection: plan.inspection,
+        settings: plan.settings,
+        records_points: plan.records_points,
+        observations: plan.observations,
     };
     let mut bytes = serde_json::to_vec_pretty(&stored).unwrap_or_default();
     bytes.push(b'\n');
     bytes
 }
 
-/// `None` for the default settings, which the file omits.
-fn store_resilience(of: &Resilience) -> Option<StoredResilience> {
-    (*of != Resilience::default()).then(|| StoredResilience {
-        attempt_ns: of.attempt.map(|attempt| Time::from(attempt).0),
-        retries: of.retries,
-        backoff_ns: Time::from(of.backoff).0,
-        most_ns: Time::from(of.most).0,
-        breaker: of.breaker,
-        open_ns: Time::from(of.open).0,
-        bulkhead: of.bulkhead,
-    })
-}
-
-fn load_resilience(stored: StoredResilience) -> Resilience {
-    Resilience {
-        attempt: stored.attempt_ns.map(Duration::from_nanos),
-        retries: stored.retries,
-        backoff: Duration::from_nanos(stored.backoff_ns),
-        most: Duration::from_nanos(stored.most_ns),
-        breaker: stored.breaker,
-        open: Duration::from_nanos(stored.open_ns),
-        bulkhead: stored.bulkhead,
-    }
-}
-
-fn store_injection(injection: &Injection) -> StoredInjection<AsJson<'_>> {
-    let (start, on_log) = match &injection.start {
-        Start::At(time) => (*time, None),
-        Start::OnLog { from, text, delay } => {
-            let delay_ns = Time::from(*delay).0;
-            (*from, Some(StoredTrigger { text: text.clone(), delay_ns }))
-        }
+fn store_injection(Injection { id, fault, start, lasts }: Injection) -> StoredInjection {
+    let (start, on_log) = match start {
+        Start::At(time) => (time, None),
+        Start::OnLog { from, text, delay } => (from, Some(StoredLogLine { text, delay })),
     };
     StoredInjection {
-        id: injection.id.0,
-        kind: injection.fault.kind.clone().into_owned(),
-        nodes: match &injection.fault.nodes {
+        id: id.0,
+        kind: fault.kind.into_owned(),
+        nodes: match &fault.nodes {
             Nodes::These(nodes) => {
                 StoredNodes::These(nodes.iter().map(NodeId::to_string).collect())
             }
             role => StoredNodes::Role(role.word().unwrap_or_default().to_owned()),
         },
-        args: AsJson(&injection.fault.args),
+        args: fault.args,
+        trigger: fault.trigger.to_args(),
         start_ns: start.0,
         on_log,
-        lasts_ns: Time::from(injection.lasts).0,
+        lasts,
     }
 }
 
-/// Reads `plan.json`.
+/// Reads a `plan.json` of this format. `danso_migrate::plan` reads those of all releases.
 ///
 /// # Errors
-/// If it is not a plan of this format, or has the rules of a later release.
+/// If it is not such a plan.
 pub fn read(bytes: &[u8]) -> Result<Plan, ReadError> {
-    let stored: Stored<String, FromJson> =
-        serde_json::from_slice(bytes).map_err(|e| ReadError::json(&e))?;
-    check_format(stored.format)?;
-    let options = in_map(stored.target.params);
-    RunOptions::check_version(&options).map_err(ReadError::whole)?;
+    let stored: Stored = serde_json::from_slice(bytes).map_err(|e| ReadError::json(&e))?;
+    if stored.format != FORMAT {
+        return Err(ReadError::whole(format!("format {} is not {FORMAT}", stored.format)));
+    }
+    let deadline = stored.rules.deadline.min(Rules::MAX_DEADLINE);
     let mut injections = Vec::with_capacity(stored.schedule.len());
     for injection in stored.schedule {
         injections.push(load_injection(injection)?);
@@ -206,18 +171,13 @@ pub fn read(bytes: &[u8]) -> Result<Plan, ReadError> {
     Ok(Plan {
         name: stored.name,
         seed: stored.seed,
-        target: TargetPlan { name: stored.target.name, options, seeds: stored.node_seeds },
-        workload: WorkloadPlan {
-            name: stored.workload.name,
-            params: in_map(stored.workload.params),
+        target: TargetPlan {
+            name: stored.target.name,
+            options: stored.target.params,
+            seeds: stored.node_seeds,
         },
-        load: LoadPlan {
-            rate: stored.load.rate,
-            time: Duration::from_nanos(stored.load.time_ns),
-            timeout: Duration::from_nanos(stored.load.timeout_ns),
-            streams: stored.load.streams,
-            resilience: stored.load.resilience.map(load_resilience).unwrap_or_default(),
-        },
+        workload: stored.workload,
+        load: stored.load,
         network: stored.network,
         ipv6: stored.ipv6,
         schedule: Schedule { injections },
@@ -228,10 +188,16 @@ pub fn read(bytes: &[u8]) -> Result<Plan, ReadError> {
             ok_rate: stored.expect.ok_rate,
             min_ops: stored.expect.min_ops,
         },
+        rules: Rules { deadline, ..stored.rules },
+        requested: stored.requested,
+        inspection: stored.inspection,
+        settings: stored.settings,
+        records_points: stored.records_points,
+        observations: stored.observations,
     })
 }
 
-fn load_injection(stored: StoredInjection<FromJson>) -> Result<Injection, ReadError> {
+fn load_injection(stored: StoredInjection) -> Result<Injection, ReadError> {
     let nodes = match stored.nodes {
         StoredNodes::Role(role) => Nodes::from_word(&role).ok_or_else(|| {
             let known: Vec<_> = Nodes::words().collect();
@@ -249,17 +215,17 @@ fn load_injection(stored: StoredInjection<FromJson>) -> Result<Injection, ReadEr
                 .map_err(ReadError::whole)?,
         ),
     };
+    let trigger = Trigger::from_args(&stored.trigger)
+        .map_err(|why| ReadError::whole(format!("injection {}: {why}", stored.id)))?;
     let from = Time(stored.start_ns);
     Ok(Injection {
         id: FaultId(stored.id),
-        fault: Fault { kind: stored.kind.into(), nodes, args: stored.args.0 },
+        fault: Fault { kind: stored.kind.into(), nodes, args: stored.args, trigger },
         start: match stored.on_log {
             None => Start::At(from),
-            Some(StoredTrigger { text, delay_ns }) => {
-                Start::OnLog { from, text, delay: Duration::from_nanos(delay_ns) }
-            }
+            Some(StoredLogLine { text, delay }) => Start::OnLog { from, text, delay },
         },
-        lasts: Duration::from_nanos(stored.lasts_ns),
+        lasts: stored.lasts,
     })
 }
 
@@ -275,15 +241,19 @@ pub fn links(cut: &[(NodeId, NodeId)]) -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::plan::Resilience;
+    use crate::stored::{IdleTime, Promise, SettingTemplate};
 
     fn plan() -> Plan {
-        let fault = Fault {
-            kind: "partition".into(),
-            nodes: Nodes::These(NodeId::all(3)),
-            args: Value::from_entries([("cut", links(&[(NodeId(1), NodeId(2))]))]),
-        };
-        let kill =
-            Fault { kind: "kill".into(), nodes: Nodes::Speaker, args: Value::from_entries([]) };
+        let fault = Fault::new(
+            "partition",
+            Nodes::These(NodeId::all(3)),
+            Value::from_entries([("cut", links(&[(NodeId(1), NodeId(2))]))]),
+        );
+        let mut kill = Fault::new("kill", Nodes::Speaker, Value::from_entries([]));
+        let at_point = [("point", "fsync log"), ("relative", "others"), ("label", "crash")];
+        let at_point = at_point.map(|(name, value)| (name.to_owned(), value.into()));
+        kill.set_trigger(Trigger::from_args(&at_point.into()).unwrap());
         let on = Start::OnLog {
             from: Time(7),
             text: "became leader".to_owned(),
@@ -322,6 +292,29 @@ mod tests {
             ]),
             left_out: vec!["clock: not here".to_owned()],
             expect: Expect::default(),
+            rules: Rules {
+                deadline: Duration::from_millis(1500),
+                promise: Promise::Test,
+                excludes_half_open: true,
+                idle_time: IdleTime::Skipped,
+            },
+            requested: RequestedFaults {
+                failover: Some(Duration::from_secs(3)),
+                names_points: true,
+                ..RequestedFaults::default()
+            },
+            inspection: InspectionRequest {
+                checks: vec![Value::from_entries([("run", "true".into())])],
+                refusals: Some(Vec::new()),
+                ..InspectionRequest::default()
+            },
+            settings: ChosenSettings {
+                choice: [("hz".to_owned(), 7.into())].into(),
+                templates: vec![SettingTemplate { path: vec!["hz".into()], text: "{hz}".into() }],
+                ..ChosenSettings::default()
+            },
+            records_points: true,
+            observations: Observation::all(),
         }
     }
 
@@ -330,7 +323,7 @@ mod tests {
         let plan = plan();
         assert_eq!(plan.schedule.injections[0].id, FaultId(0));
         let bytes = write(&plan);
-        assert!(bytes.starts_with(b"{\n  \"format\": 1,"));
+        assert!(bytes.starts_with(b"{\n  \"format\": 2,"));
         let back = read(&bytes).unwrap();
         assert_eq!(back, plan);
         assert_eq!(write(&back), bytes);
@@ -348,7 +341,8 @@ mod tests {
             read(text.replacen(from, to, 1).as_bytes()).unwrap_err().to_string()
         };
         assert!(refused("\"seed\"", "\"sede\"").contains("unknown field `sede`"));
-        assert!(refused("\"format\": 1", "\"format\": 2").contains("format 2"));
+        assert!(refused("\"format\": 2", "\"format\": 3").contains("format 3"));
+        assert!(refused("fsync log", "sing log").contains("injection 1: point"));
         assert!(refused("\"speaker\"", "\"whoever\"").contains("whoever"));
         assert!(refused("\"n1\"", "\"one\"").contains("invalid node `one`"));
     }

@@ -1,8 +1,8 @@
 //! [`Trigger`]: what an injection waits for besides its time: a point, or another injection.
 //!
-//! It is stored in the arguments of the fault, under the names of test files. There are two
-//! exceptions: `after` is stored as `follows`, and a selector that is relative to the source as
-//! [`Nodes::Speaker`] with the argument `relative`.
+//! Plans and notes have it as arguments, under the names of test files. There are two exceptions:
+//! `after` is `follows`, and a selector that is relative to the source is [`Nodes::Speaker`] with the
+//! argument `relative`.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,7 +10,7 @@ use std::time::Duration;
 use strum::{EnumString, IntoStaticStr};
 
 use crate::point::{Message, Point};
-use crate::{Fault, Nodes, Value};
+use crate::{Nodes, Value};
 
 use super::args::{Args, time};
 
@@ -218,17 +218,11 @@ fn read_stage(args: Args<'_>, name: &str, stage: &str) -> Result<Option<(String,
 }
 
 impl Trigger {
-    /// That of a planned fault; the default if its arguments are invalid.
-    pub fn from_fault(fault: &Fault) -> Trigger {
-        Trigger::try_from_fault(fault).unwrap_or_default()
-    }
-
-    /// That of a planned fault.
+    /// Reads what [`Trigger::to_args`] has written. Other arguments are ignored.
     ///
     /// # Errors
-    /// If a stored plan has invalid arguments.
-    pub fn try_from_fault(fault: &Fault) -> Result<Trigger, String> {
-        let Some(args) = fault.args.map() else { return Ok(Trigger::default()) };
+    /// If an argument is invalid.
+    pub fn from_args(args: &BTreeMap<String, Value>) -> Result<Trigger, String> {
         let relative = Relative::from_selector(args.get(RELATIVE)).unwrap_or_default();
         Ok(Trigger { relative, ..Trigger::read(Args(args), FOLLOWS)? })
     }
@@ -291,7 +285,7 @@ impl Trigger {
     }
 
     /// Its arguments that differ from their defaults. `after` is the name of that argument.
-    fn entries(&self, after: &'static str) -> Vec<(&'static str, Option<Value>)> {
+    fn entries(&self, after: &'static str) -> BTreeMap<String, Value> {
         let text = |text: &String| Value::from(text.as_str());
         let positive = |long: Duration| (!long.is_zero()).then(|| time(long));
         let label = |stage: &Option<(String, When)>| stage.as_ref().map(|(label, _)| text(label));
@@ -300,7 +294,7 @@ impl Trigger {
             when.map(|when| Value::from(when.word()))
         };
         let at = self.point.as_ref();
-        vec![
+        let entries = [
             (POINT, at.map(|at| text(&at.point))),
             (NTH, at.filter(|at| at.nth > 1).map(|at| at.nth.cast_signed().into())),
             (HOLD, at.and_then(|at| positive(at.hold))),
@@ -319,28 +313,22 @@ impl Trigger {
             (UNTIL, label(&self.until)),
             (UNTIL_WHEN, when(&self.until)),
             (ENDS_LOAD, self.ends_load.then(|| true.into())),
-        ]
+        ];
+        entries.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?))).collect()
     }
 
-    /// Replaces the trigger of a planned fault by this one.
-    pub fn store(&self, fault: &mut Fault) {
-        let is_relative = fault.nodes == Nodes::Speaker && self.relative != Relative::Source;
-        let relative = (RELATIVE, is_relative.then(|| self.relative.word().into()));
-        let Value::Map(args) = &mut fault.args else { return };
-        for (name, value) in self.entries(FOLLOWS).into_iter().chain([relative]) {
-            match value {
-                Some(value) => args.insert(name.to_owned(), value),
-                None => args.remove(name),
-            };
+    /// The arguments by which plans and notes describe it.
+    pub fn to_args(&self) -> BTreeMap<String, Value> {
+        let mut args = self.entries(FOLLOWS);
+        if self.relative != Relative::Source {
+            args.insert(RELATIVE.to_owned(), self.relative.word().into());
         }
+        args
     }
 
-    /// Gives the stored arguments of its fault, which include `nodes`, the names of test files.
-    pub fn rename_for_test_file(&self, args: &mut BTreeMap<String, Value>) {
-        if let Some(label) = args.remove(FOLLOWS) {
-            args.insert(AFTER.to_owned(), label);
-        }
-        args.remove(RELATIVE);
+    /// Adds it to the arguments of its fault in a test file, which include `nodes`.
+    pub fn add_to_request(&self, args: &mut BTreeMap<String, Value>) {
+        args.extend(self.entries(AFTER));
         let nodes = args.get("nodes").and_then(Value::str).and_then(Nodes::from_word);
         if self.has_source() && nodes == Some(Nodes::Speaker) {
             args.insert("nodes".to_owned(), self.relative.word().into());

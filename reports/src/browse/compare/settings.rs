@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use danso_vocab::stored::OptionKind;
+use danso_vocab::Value;
 use danso_vocab::words::stopwatch;
 use danso_vocab::{Plan, Start};
 
@@ -49,7 +49,7 @@ fn settings(plan: &Plan, injections: Injections) -> BTreeMap<String, String> {
     put("workload", plan.workload.name.clone());
     put("network", plan.network.clone());
     put("ip", if plan.ipv6 { "v6" } else { "v4" }.to_owned());
-    put("skip-idle", danso_record::planned::idle_time(plan).value().to_string());
+    put("skip-idle", plan.rules.idle_time.value().to_string());
     put("load.processes", load.workers().to_string());
     put("load.rate", load.rate.map_or_else(|| "full speed".to_owned(), |r| r.to_string()));
     put("load.time", stopwatch(load.time));
@@ -60,11 +60,15 @@ fn settings(plan: &Plan, injections: Injections) -> BTreeMap<String, String> {
     put("expect.anomalies", expect.anomalies.join(", "));
     put("expect.ok-rate", expect.ok_rate.to_string());
     put("expect.min-ops", expect.min_ops.to_string());
+    put("expect.deadline", format!("{:?}", plan.rules.deadline));
+    put("expect.logs-lack", plan.inspection.logs_lack.join(", "));
+    put("expect.assertions", plan.inspection.assertions.to_string());
+    put("expect.refusals", plan.inspection.refusals.as_deref().unwrap_or_default().join(", "));
+    put("check", Value::List(plan.inspection.checks.clone()).to_string());
     let options = plan.target.options.iter().map(|(name, value)| ("options", name, value));
-    let options =
-        options.filter(|(_, name, _)| OptionKind::from_name(name) != OptionKind::SettingsSource);
+    let settings = plan.settings.choice.iter().map(|(name, value)| ("settings", name, value));
     let params = plan.workload.params.iter().map(|(name, value)| ("params", name, value));
-    for (kind, name, value) in options.chain(params) {
+    for (kind, name, value) in options.chain(settings).chain(params) {
         put(&format!("{kind}.{name}"), value.to_string());
     }
     if injections == Injections::Omitted {
@@ -76,7 +80,8 @@ fn settings(plan: &Plan, injections: Injections) -> BTreeMap<String, String> {
             Start::At(time) => format!("at {:.3} s", time.0 as f64 / 1e9),
             Start::OnLog { text, delay, .. } => format!("{delay:?} after a node logs {text:?}"),
         };
-        let what = format!("{} of {} {when} for {lasts}: {}", fault.kind, fault.nodes, fault.args);
+        let args = Value::Map(fault.all_args());
+        let what = format!("{} of {} {when} for {lasts}: {args}", fault.kind, fault.nodes);
         put(&format!("fault {:04}", injection.id.0), what);
     }
     out

@@ -83,6 +83,7 @@ impl World {
             seed: 1,
             exe: dir.join("danso"),
             options: Arc::default(),
+            reports_assertions: false,
             network: Arc::new(World { is_remote, ..*self }),
         };
         NodeId::all(count).into_iter().map(member).collect()

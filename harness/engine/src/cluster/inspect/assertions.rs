@@ -22,7 +22,6 @@ use std::time::Duration;
 use danso_record::notes::Recorded;
 use danso_record::notes::inspection::{AssertionViolated, AssertionsRead};
 use danso_sandbox::task::lock;
-use danso_vocab::stored::RunOptions;
 use danso_vocab::{Event, NodeId};
 
 use self::file::SdkFile;
@@ -46,7 +45,7 @@ const MAX_RECORDED: usize = 200;
 /// The paths of `on_host` are those of that machine.
 pub fn remote_sdk_output(on_host: &Member) -> Option<(String, String)> {
     static STARTS: AtomicU64 = AtomicU64::new(1);
-    RunOptions::from_stored((*on_host.options).clone()).inspection.assertions.then(|| {
+    on_host.reports_assertions.then(|| {
         let name = format!("assertions-{}.jsonl", STARTS.fetch_add(1, Ordering::Relaxed));
         (VARIABLE.to_owned(), on_host.conf.join(name).to_string_lossy().into_owned())
     })

@@ -1,6 +1,5 @@
 //! The plans of the reruns that confirm the cause of an anomaly.
 
-use danso_engine::nemesis::Trigger;
 use danso_runner::shrink::sequence::{without_faults, without_points};
 use danso_vocab::point::Point;
 use danso_vocab::{NodeId, Plan};
@@ -34,12 +33,10 @@ fn aimed_at(bug: &KnownTest, call: &Point) -> Plan {
     let mut plan = bug.plan.clone();
     let nodes: Vec<_> = NodeId::all(plan.target.nodes()).iter().map(ToString::to_string).collect();
     for injection in &mut plan.schedule.injections {
-        let mut trigger = Trigger::from_fault(&injection.fault);
-        let Some(at) = &mut trigger.point else { continue };
+        let Some(at) = &mut injection.fault.trigger.point else { continue };
         if at.point.parse().is_ok_and(|point| BugCause::Point(point) == bug.cause) {
             at.point = call.to_string();
             at.reached_by = Some(nodes.clone().into());
-            trigger.store(&mut injection.fault);
         }
         // A kill would also interrupt the known call of other clients.
         if injection.fault.kind == PointAction::Kill.kind() {

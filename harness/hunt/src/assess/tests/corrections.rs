@@ -9,7 +9,7 @@ use danso_record::shard::Shard;
 use danso_record::{Anomaly, Evidence, Symptom};
 use danso_vocab::Verdict::{self, Invalid, Unknown, Valid};
 use danso_vocab::point::LoggedCall;
-use danso_vocab::stored::{Promise, Rules, RunOptions};
+use danso_vocab::stored::{Promise, Rules};
 use danso_vocab::{NodeId, Plan, Time};
 
 use super::driver::{SimulatedHunt, merge};
@@ -80,9 +80,7 @@ fn a_known_bug_of_another_configuration_is_a_new_finding() {
     let mut single = plan(&["kill"]);
     single.target.seeds.truncate(1);
     let mut unsynced = plan(&["kill"]);
-    RunOptions::edit(&mut unsynced.target.options, |options| {
-        options.settings.choice.insert("sync".to_owned(), false.into());
-    });
+    unsynced.settings.choice.insert("sync".to_owned(), false.into());
     for (other, key) in [(single, "`nodes`"), (unsynced, "`settings.sync`")] {
         let mut hunt = with_known_bug(plan(&["kill"]), &lost);
         hunt.run(other, Outcome::invalid(&[&lost]));

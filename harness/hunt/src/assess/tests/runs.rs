@@ -13,6 +13,7 @@ use danso_record::{Anomaly, Finding, Judgement, Symptom};
 use danso_vocab::point::{LoggedCall, Point};
 use danso_vocab::results::FaultReport;
 use danso_vocab::scenario::Pair;
+use danso_vocab::stored::trigger::Trigger;
 use danso_vocab::{
     Fault, FaultId, History, Injection, Nodes, Plan, Schedule, Start, Time, Value, Verdict,
 };
@@ -39,14 +40,12 @@ pub(super) fn plan(faults: &[&str]) -> Plan {
     let injection = |text: &&str| {
         let (kind, point) = text.split_once(" at ").unzip();
         let args = point.map(|point| ("point".to_owned(), Value::from(point)));
-        let kind = kind.unwrap_or(text).to_owned().into();
+        let kind = kind.unwrap_or(text).to_owned();
+        let mut fault = Fault::new(kind, Nodes::Primaries, Value::from_entries([]));
+        fault.set_trigger(Trigger::from_args(&args.into_iter().collect()).unwrap());
         Injection {
             id: FaultId(0),
-            fault: Fault {
-                kind,
-                nodes: Nodes::Primaries,
-                args: Value::Map(args.into_iter().collect()),
-            },
+            fault,
             start: Start::At(Time(1)),
             lasts: Duration::from_secs(1),
         }

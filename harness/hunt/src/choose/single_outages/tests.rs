@@ -5,7 +5,6 @@ use danso_record::shard::Shard;
 use danso_runner::plan::options::TestOptions;
 use danso_runner::plan::parts::Parts;
 use danso_runner::shrink::test_file;
-use danso_vocab::stored::RunOptions;
 
 use super::*;
 use crate::experiment::Observation;
@@ -120,7 +119,7 @@ fn a_run_has_one_fault_a_light_load_and_a_longer_deadline_that_its_test_keeps() 
         for (name, plan) in [0, 1, 6].map(|position| &runs[position]) {
             assert_eq!((plan.schedule.injections.len(), plan.load.rate), (1, Some(30)));
             assert!(!plan.workload.params.contains_key("settle") && Parts::new(plan).is_ok());
-            let rules = RunOptions::from_plan(plan).rules.unwrap();
+            let rules = plan.rules;
             assert_eq!(format!("{:?}", rules.deadline), deadline);
             let text = test_file::write(plan, None, &dir.path().join("found.toml"), &[]).unwrap();
             assert!(text.contains(&format!("deadline = \"{deadline}\"")), "{name}: {text}");

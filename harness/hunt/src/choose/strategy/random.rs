@@ -18,7 +18,6 @@ mod novelty;
 use std::time::Duration;
 
 use danso_engine::nemesis;
-use danso_vocab::stored::RunOptions;
 use danso_vocab::{Injection, Plan, Rng, Schedule};
 
 use self::mutate::{MutationInput, mutate};
@@ -151,7 +150,7 @@ fn derived(
     let Some(parent) = parent else { return Ok(fresh) };
     let earlier = &corpus.kept[parent].plan;
     // Its coverage may depend on its settings.
-    let mut plan = match RunOptions::from_plan(earlier).settings.choice.is_empty() {
+    let mut plan = match earlier.settings.choice.clone().is_empty() {
         true => fresh,
         false => system.draw_like(mode, earlier, &rng.split("like"))?,
     };

@@ -232,7 +232,7 @@ impl Regression {
     pub(super) fn side_runs(&self, effort: &Effort<'_>) -> anyhow::Result<Vec<SideRun>> {
         let real_plan = |folder: &PathBuf| {
             let (plan, _) = stored::read(folder)?;
-            anyhow::Ok(deadline::with_deadline(&plan, deadline::of_plan(&self.plan)))
+            anyhow::Ok(deadline::with_deadline(&plan, Some(deadline::of_plan(&self.plan))))
         };
         let mut unrepeated = BTreeSet::new();
         let others = effort.reruns.borrow().others.clone();

@@ -1,7 +1,6 @@
 use std::collections::BTreeSet;
 
 use danso_runner::plan::{embedded, planner};
-use danso_vocab::stored::RunOptions;
 use danso_vocab::{Plan, Rng, Verdict};
 
 use super::*;
@@ -84,9 +83,9 @@ fn every_value_of_every_bundled_setting_can_be_planned() {
 fn runs_draw_all_values_and_only_the_faults_that_their_test_tolerates() {
     let (_dir, options) = family();
     let system = HuntedSystem::new(&options).unwrap();
-    let choice = |plan: &Plan| RunOptions::from_plan(plan).settings.choice;
+    let choice = |plan: &Plan| plan.settings.choice.clone();
     let plain = system.draw(0, true, &Rng::new(1)).unwrap();
-    assert!(RunOptions::from_plan(&plain).settings.changed().is_empty());
+    assert!(plain.settings.changed().is_empty());
     let (mut drawn, mut kinds) = (BTreeSet::new(), BTreeSet::new());
     for (mode, seed) in (0..40).flat_map(|seed| [(0, seed), (1, seed)]) {
         let plan = system.draw(mode, false, &Rng::new(seed)).unwrap();

@@ -7,7 +7,6 @@ use danso_record::explanation::{ExplanationStep, StepKind};
 use danso_record::notes::recovery::Recovery;
 use danso_record::planned::check_name;
 use danso_record::{Anomaly, Record, inert};
-use danso_vocab::stored::RunPlan;
 use danso_vocab::{Op, Time};
 
 use super::{Proof, period};
@@ -51,8 +50,8 @@ impl Proof {
 
 /// That of the check which this anomaly is about.
 fn onset(record: &Record<'_>, anomaly: &Anomaly) -> Option<Onset> {
-    let (plan, name) = (RunPlan::new(record.plan?), anomaly.subject.as_ref()?);
-    let mut checks = plan.inspection().checks.iter().enumerate();
+    let (plan, name) = (record.plan?, anomaly.subject.as_ref()?);
+    let mut checks = plan.inspection.checks.iter().enumerate();
     let position = checks.position(|(position, table)| check_name(table, position) == *name)?;
     Onset::of_check(record.history, position)
 }

@@ -8,7 +8,6 @@ use danso_record::explanation::{ExplanationStep, mentions};
 use danso_record::notes::Phase;
 use danso_record::{Anomaly, Record, inert, serving_node};
 use danso_vocab::codec::mark::MarkKind;
-use danso_vocab::stored::{RunPlan, RunRule};
 use danso_vocab::{Op, OpId, Status, Time};
 
 use super::{MAX_STEPS, Proof, period};
@@ -136,9 +135,7 @@ impl Proof {
         if let Some((from, _)) = span.filter(|_| OF_DOCUMENTS.contains(&&*anomaly.name)) {
             (self.occurrence.previous, self.occurrence.focus) = (Some(from), span);
         }
-        let confirms =
-            record.plan.is_some_and(|plan| RunPlan::new(plan).follows(RunRule::ConfirmFinalState));
-        if confirms && Alternation::find(record.history, anomaly, closing).is_some() {
+        if record.plan.is_some() && Alternation::find(record.history, anomaly, closing).is_some() {
             self.occurrence.previous = Some(Time::ZERO);
             self.occurrence.places.clear();
         }

@@ -10,7 +10,6 @@ use std::path::{Path, PathBuf};
 use danso_checkers::saga::{RecordedEffects, SagaTable, TableChecker};
 use danso_import::history::{self, Decoded, RowsEnd};
 use danso_vocab::codec::ReadError;
-use danso_vocab::stored::RunPlan;
 use danso_vocab::{History, Stop, Value};
 use danso_workloads::saga::{NAME, SHARED_CLOCK, SHARED_DATA};
 
@@ -57,10 +56,7 @@ pub fn load(
     let mut keys = flags::apply(keys, &options.read)?;
     if path.is_dir() && !options.merge {
         let loaded = load_within(path, options, budget)?;
-        let params = loaded
-            .plan
-            .iter()
-            .flat_map(|plan| danso_judge::plan::saga::params(&RunPlan::new(plan)));
+        let params = loaded.plan.iter().flat_map(|plan| danso_judge::plan::saga::params(plan));
         keys.extend(params.filter(|(name, _)| RUN_PARAMS.contains(&name.as_str())));
         return Ok((loaded, TableChecker::for_runs(table(&keys)?)));
     }

@@ -1,7 +1,7 @@
 //! Stores the choice of `[settings]` in a plan.
 
 use danso_vocab::Plan;
-use danso_vocab::stored::{ChosenSettings, RunOptions};
+use danso_vocab::stored::ChosenSettings;
 use danso_workloads::standard_name;
 
 use crate::plan::settings::{OPTIONS, PARAMS};
@@ -31,5 +31,5 @@ pub(super) fn store(mut chosen: ChosenSettings, plan: &mut Plan) {
         }
     }
     chosen.templates.extend(shared);
-    RunOptions::edit(&mut plan.target.options, |options| options.settings = chosen);
+    plan.settings = chosen;
 }

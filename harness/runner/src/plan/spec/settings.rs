@@ -9,7 +9,7 @@ use std::path::Path;
 use danso_adapters::placeholder;
 use danso_config::ConfigError;
 use danso_vocab::Value;
-use danso_vocab::stored::{ChosenSettings, OptionKind, RunOptions};
+use danso_vocab::stored::ChosenSettings;
 use danso_vocab::suggest::similar;
 use serde_json::Value as Json;
 
@@ -17,7 +17,7 @@ use super::tables::AnyTable;
 use super::values::with_fractions;
 use super::{ErrorSubject, Faults, Spec, setting};
 use crate::plan::settings::fill::{self, Choice, NODES, placeholders, setting_of};
-use crate::plan::settings::{self, OPTIONS, PARAMS};
+use crate::plan::settings::{self, CHECKS, OPTIONS, PARAMS};
 
 /// The tables whose keys are placeholders: lists of nodes, and the values that steps save.
 const DEFINING_TABLES: [&str; 2] = ["lists", "save"];
@@ -164,11 +164,8 @@ impl Spec {
             fixed: self.used_in(&self.fault_args()),
             choice,
         };
-        RunOptions::edit(&mut spec.options, |it| it.inspection = self.inspection.clone());
-        settings::apply(&chosen, &chosen.choice, &mut spec.options, &mut spec.params);
-        RunOptions::edit(&mut spec.options, |it| {
-            spec.inspection.checks = std::mem::take(&mut it.inspection).checks;
-        });
+        let checks = &mut spec.inspection.checks;
+        settings::apply(&chosen, &chosen.choice, &mut spec.options, &mut spec.params, checks);
         if let Faults::Requests(requests) = &mut spec.faults {
             for arg in requests.iter_mut().flat_map(|request| request.args.values_mut()) {
                 *arg = fill::fill(arg, &chosen.choice, false);
@@ -180,10 +177,10 @@ impl Spec {
     /// The tables in which settings are filled in, as a plan has them.
     fn root(&self) -> Value {
         let mut options = self.options.clone();
-        RunOptions::edit(&mut options, |it| it.inspection = self.inspection.clone());
         options.remove("dir");
         let none = BTreeMap::new();
-        settings::root(&options, if self.workload_table().is_some() { &none } else { &self.params })
+        let params = if self.workload_table().is_some() { &none } else { &self.params };
+        settings::root(&options, params, &self.inspection.checks)
     }
 
     fn fault_args(&self) -> Value {
@@ -206,10 +203,7 @@ impl Spec {
     fn place_of(&self, path: &[String]) -> ErrorSubject {
         let path: Vec<&str> = path.iter().map(String::as_str).collect();
         setting(&match path[..] {
-            [PARAMS, ..] => path,
-            [OPTIONS, name, ..] if OptionKind::from_name(name) == OptionKind::Inspection => {
-                path[2..].to_vec()
-            }
+            [PARAMS | CHECKS, ..] => path,
             [OPTIONS, "client" | "actions", ..] => path[1..].to_vec(),
             _ if self.declared => [&["target"][..], &path[1..]].concat(),
             _ => [&["target"][..], &path[..]].concat(),

@@ -132,7 +132,7 @@ impl<'a> Runner<'a> {
         plan: &Plan,
         explanation: &Explanation,
     ) -> anyhow::Result<Option<(Plan, Relevance)>> {
-        self.wait = self.short_deadline.and(deadline::of_plan(plan)).unwrap_or_default();
+        self.wait = self.short_deadline.map(|_| deadline::of_plan(plan)).unwrap_or_default();
         self.accepted.push((plan.clone(), true));
         let guess = self.guess(plan, explanation)?;
         self.until = self.limits.search_end(Instant::now());

@@ -44,9 +44,9 @@ fn exactly_the_settings_that_matter_are_left() {
     for subset in 0..1 << ALL_CHANGED.len() {
         let needed = ALL_CHANGED.iter().enumerate().filter(|(i, _)| subset & (1 << i) != 0);
         let expected = draw(&file, &Vec::from_iter(needed.map(|(_, set)| *set)), "");
-        let needed = RunOptions::from_plan(&expected).settings.changed();
+        let needed = expected.settings.changed();
         let (small, relevance) = to_defaults(&plan, &mut |plan| {
-            let choice = RunOptions::from_plan(plan).settings.choice;
+            let choice = plan.settings.choice.clone();
             let recurs = needed.iter().all(|(name, value)| choice[name] == *value);
             Ok(if recurs { Recurrence::Recurs } else { Recurrence::Gone })
         })

@@ -1,6 +1,5 @@
 //! The `[settings]` of a written test.
 
-use danso_vocab::stored::RunOptions;
 use danso_vocab::{Plan, Value};
 
 use super::{TestFile, without_faults};
@@ -11,14 +10,14 @@ use crate::plan::settings::{self};
 /// Everything but the faults. Only the settings that differ from their defaults keep their
 /// placeholders.
 pub(super) fn with_settings(plan: &Plan) -> TestFile {
-    let chosen = RunOptions::from_plan(plan).settings;
+    let chosen = &plan.settings;
     let (mut changed, mut usual) = (chosen.changed(), chosen.choice.clone());
     let texts = Value::List(chosen.templates.iter().map(|it| it.text.clone()).collect());
     let used = placeholders(&texts, &changed);
     changed.retain(|name, _| name == NODES || used.iter().any(|it| setting_of(it) == name));
     usual.retain(|name, _| !changed.contains_key(name));
     let mut written = plan.clone();
-    settings::apply(&chosen, &usual, &mut written.target.options, &mut written.workload.params);
+    settings::apply_to_plan(&usual, &mut written);
     let mut file = without_faults(&written);
     if changed.contains_key(NODES) {
         file.target.remove(NODES);

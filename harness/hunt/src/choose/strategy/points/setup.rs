@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use danso_vocab::point::{CallKind, Point};
-use danso_vocab::stored::RunOptions;
 use danso_vocab::{Plan, Rng, Schedule};
 
 use crate::experiment::chain_kind::ChainKind;
@@ -66,7 +65,7 @@ impl Setup {
         rng: &mut Rng,
     ) -> anyhow::Result<Option<Setup>> {
         let usual = system.usual_nodes(mode);
-        let choice = |plan: &Plan| RunOptions::from_plan(plan).settings.choice;
+        let choice = |plan: &Plan| plan.settings.choice.clone();
         let surveyed = others.iter().enumerate().filter(|(i, other)| other.survey == *i);
         let known: Vec<_> = surveyed.map(|(_, other)| (other, choice(&other.plan))).collect();
         let mut best: Option<(f64, Plan)> = None;
@@ -85,7 +84,7 @@ impl Setup {
             // Settings have other effects in a cluster than on a single node.
             let alike =
                 known.iter().filter(|(other, _)| (other.plan.target.nodes() == 1) == (nodes == 1));
-            let changed = RunOptions::from_plan(&plan).settings.changed();
+            let changed = plan.settings.changed();
             let novelty = own.iter().map(|(name, value)| {
                 let uses = alike.clone().filter(|(_, choice)| choice.get(name) == Some(value));
                 // A value other than the default is listed because it makes the system do more.
@@ -123,8 +122,7 @@ impl Setup {
 
     /// Whether a plan has its settings.
     pub(super) fn has_settings_of(&self, plan: &Plan) -> bool {
-        RunOptions::from_plan(&self.plan).settings.changed()
-            == RunOptions::from_plan(plan).settings.changed()
+        self.plan.settings.changed() == plan.settings.changed()
     }
 
     /// `None` if the test allows no fault at a point.

@@ -100,7 +100,7 @@ fn experiments_keep_to_what_the_test_allows() {
     assert_eq!(careful.sequencer.situations(), [(Situation::Restart, String::new())]);
     let crash =
         sequence(&careful, site("write log", Situation::Load, Role::Any), PointAction::Kill);
-    let stages = crash.iter().filter_map(|injection| Trigger::from_fault(&injection.fault).after);
+    let stages = crash.iter().filter_map(|injection| injection.fault.trigger.after.clone());
     assert_eq!(stages.map(|(_, when)| when.word()).collect::<Vec<_>>(), ["ready"; 2]);
 
     let sparing = setup(&system(3, "kill", &["schedule.spare=n1"]));
@@ -367,7 +367,7 @@ fn every_second_failed_fsync_is_followed_by_a_power_failure_at_the_next_commit()
         let steps = sequencer.experiment(&Experiment { turn, ..first }, &context, &mut Rng::new(1));
         let last = steps.unwrap().pop().unwrap().fault;
         assert_eq!(last.kind, "power-failure");
-        let Trigger { after, point, .. } = Trigger::from_fault(&last);
+        let Trigger { after, point, .. } = last.trigger.clone();
         (after.unwrap().1.word(), point.map(|it| it.point))
     };
     assert_eq!(power_failure(0), ("ready", None));

@@ -233,7 +233,7 @@ mod tests {
         let nodes = Nodes::These(vec![NodeId(1)]);
         Injection {
             id: FaultId(0),
-            fault: Fault { kind: kind.into(), nodes, args: Value::from_entries([]) },
+            fault: Fault::new(kind, nodes, Value::from_entries([])),
             start: Start::At(Time::from(Duration::from_millis(at))),
             lasts: Duration::from_millis(lasts),
         }

@@ -3,7 +3,6 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use danso_engine::nemesis::Trigger;
 use danso_vocab::Plan;
 
 use super::Runner;
@@ -187,7 +186,7 @@ fn remove_unreached_faults(plan: &mut Plan, run: &Path) -> anyhow::Result<()> {
     let injections = &mut plan.schedule.injections;
     if let (_, Some(judgement)) = stored::read(run)?
         && let Some(last) = judgement.faults.iter().rposition(|fault| fault.start.is_some())
-        && injections.iter().all(|injection| Trigger::from_fault(&injection.fault).is_timed())
+        && injections.iter().all(|injection| injection.fault.trigger.is_timed())
     {
         injections.truncate(last + 1);
     }
