@@ -90,6 +90,21 @@ fn every_package_has_a_stripped_binary_completions_and_man_pages() {
 }
 
 #[test]
+fn packages_require_the_glibc_that_loads_packed_relocations() {
+    require!(has_installers(), "{INSTALLERS}");
+    let dir = tempfile::tempdir().unwrap();
+    forwarding_packages(dir.path());
+    let link = "rm -r packages && cc forward.c -Wl,-z,pack-relative-relocs -o packed \
+        && grep -q GLIBC_ABI_DT_RELR packed";
+    require!(shell(dir.path(), link).code == Some(0), "glibc 2.36 and binutils 2.38: install them");
+    let packages = packaged(dir.path(), "packed");
+    shell(&packages, "ls *.whl; dpkg-deb --field *.deb Depends")
+        .exits(0)
+        .says("manylinux_2_36_")
+        .says("libc6 (>= 2.36)");
+}
+
+#[test]
 #[ignore = "nightly"]
 fn every_package_installs_into_an_empty_root_and_runs() {
     require!(nix::unistd::geteuid().is_root(), "root: run the tests with sudo");
