@@ -33,9 +33,9 @@ jobs:
       - uses: ./.github/actions/languages
       - name: Install micromamba, for systems and versions that Debian does not have
         if: contains(fromJSON('["tests", "systems", "python", "real-bugs"]'), matrix.part)
-        uses: mamba-org/setup-micromamba@v2
-      - name: Install the real systems
+        uses: mamba-org/setup-micromamba@v3
+      - name: Install the real systems and pytest
         if: matrix.part == 'tests'
-        run: sudo -E env "PATH=$PATH" ci/external/install && sudo apt-get install -y python3-pytest
+        run: sudo -E env "PATH=$PATH" ci/external/install && python3 -m pip install pytest==9.2.0
       # Many faults need root.
       - run: sudo -E env "PATH=$PATH" ci/nightly ${{ matrix.part }}

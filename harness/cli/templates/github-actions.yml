@@ -47,7 +47,7 @@ jobs:
     steps:
       - uses: actions/checkout@v7
       # Install or build your application here, for example with actions/setup-python.
-      - uses: actions/cache/restore@v5
+      - uses: actions/cache/restore@v6
         id: build
         if: env.DANSO_PACKAGE == ''
         with:
@@ -81,7 +81,7 @@ jobs:
           fi
           echo "$folder/usr/bin" >> "$GITHUB_PATH"
       # Saved now, since a failing test would prevent it at the end of the job.
-      - uses: actions/cache/save@v5
+      - uses: actions/cache/save@v6
         if: env.DANSO_PACKAGE == '' && steps.build.outputs.cache-hit != 'true'
         with:
           path: ${{ runner.temp }}/danso
@@ -102,7 +102,7 @@ jobs:
         run: |
           sudo --preserve-env env "PATH=$PATH" "LD_LIBRARY_PATH=${LD_LIBRARY_PATH:-}" \
             danso suite "${SUITE:-.}" --junit junit.xml --retries 2
-      - uses: actions/cache/restore@v5
+      - uses: actions/cache/restore@v6
         if: env.HUNTS == 'true'
         with:
           path: danso-corpus
@@ -111,7 +111,7 @@ jobs:
       # A repeated shard would draw another seed, and could pass. Artifacts do not outlast a
       # repetition, so the cache keeps the results of a shard with a finding. Keys match by prefix:
       # without the last word, shard 1 would restore the results of shard 10.
-      - uses: actions/cache/restore@v5
+      - uses: actions/cache/restore@v6
         id: failed
         if: env.HUNTS == 'true'
         with:
@@ -137,7 +137,7 @@ jobs:
         run: |
           mkdir -p danso-suites danso-corpus
           sudo chown -R "$(id -u):$(id -g)" danso-suites danso-corpus
-      - uses: actions/cache/save@v5
+      - uses: actions/cache/save@v6
         if: always() && hashFiles('danso-failed') != '' && steps.failed.outputs.cache-hit != 'true'
         with:
           path: |
@@ -165,7 +165,7 @@ jobs:
     timeout-minutes: 45
     steps:
       - uses: actions/checkout@v7
-      - uses: actions/cache/restore@v5
+      - uses: actions/cache/restore@v6
         if: env.DANSO_PACKAGE == ''
         with:
           path: ${{ runner.temp }}/danso
@@ -182,7 +182,7 @@ jobs:
           for corpus in danso-shards/danso-corpus danso-shards/*/danso-corpus; do
             if [ -d "$corpus" ]; then cp -R "$corpus" .; fi
           done
-      - uses: actions/cache/save@v5
+      - uses: actions/cache/save@v6
         with:
           path: danso-corpus
           key: danso-corpus-${{ github.run_id }}-${{ github.run_attempt }}

@@ -32,7 +32,7 @@ fn the_module_of_the_wheel_passes_its_tests() {
 fn the_documented_tests_pass_in_pytest_and_failures_show_the_anomaly() {
     require!(has_installers(), "{INSTALLERS}");
     let has_pytest = shell(&project(), "python3 -c 'import pytest'").code == Some(0);
-    require!(has_pytest, "pytest: install python3-pytest");
+    require!(has_pytest, "pytest: python3 -m pip install pytest");
     let dir = tempfile::tempdir().unwrap();
     forwarding_packages(dir.path());
     let pages = ["docs/guides/python.md", "docs/reference/python-module.md"];
