@@ -29,8 +29,6 @@ pub mod target {
 
 /// The data types: histories, models, faults, plans and verdicts, and their stored formats.
 pub mod vocab {
-    #[allow(deprecated, reason = "programs written for the first release name it")]
-    pub use danso_vocab::Seat;
     pub use danso_vocab::{
         Access, Anomaly, AnyOf, Call, Certificate, Checker, DataFlow, Event, Fault, FaultId,
         Figure, Finding, Generator, History, HistoryBuilder, IllFormed, Injection, IsolationLevel,
@@ -80,8 +78,6 @@ pub mod prelude {
     pub use danso_checkers::linearizable;
     pub use danso_engine::target::{Client, Fut, Member, NodeCommand, Target};
     pub use danso_sandbox::network::Party;
-    #[allow(deprecated, reason = "programs written for the first release name it")]
-    pub use danso_vocab::Seat;
     pub use danso_vocab::{
         Call, Checker, Generator, Model, NodeId, OpSpec, Outcome, ParamError, ParamSpec, Params,
         Process, Ret, Rng, Step, Value, Verdict, WorkerInfo, Workload,

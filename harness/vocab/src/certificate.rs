@@ -166,12 +166,6 @@ impl Fingerprint {
         }
         Fingerprint { ops: history.len() as u64, hash: hash.0.finish() }
     }
-
-    /// The former name of [`Fingerprint::new`].
-    #[deprecated(note = "renamed to `new`")]
-    pub fn of(history: &History) -> Fingerprint {
-        Fingerprint::new(history)
-    }
 }
 
 impl fmt::Display for Fingerprint {
@@ -203,11 +197,3 @@ impl fmt::Write for FingerprintHasher {
         Ok(())
     }
 }
-
-/// The former name of [`Removal`].
-#[deprecated(note = "renamed to `Removal`")]
-pub type Step = Removal;
-
-/// The former name of [`Rejected`].
-#[deprecated(note = "renamed to `Rejected`")]
-pub type Refused = Rejected;

@@ -67,7 +67,3 @@ pub struct Edge {
     /// Whether it is part of the anomaly: of the cycle, or the edge that was violated.
     pub guilty: bool,
 }
-
-/// The former name of [`OrderStep`].
-#[deprecated(note = "renamed to `OrderStep`")]
-pub type Step = OrderStep;

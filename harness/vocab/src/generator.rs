@@ -71,14 +71,4 @@ impl WorkerInfo {
     pub fn is_first_at_home(self) -> bool {
         self.worker < u32::from(self.nodes.max(1))
     }
-
-    /// The former name of [`WorkerInfo::is_first_at_home`].
-    #[deprecated(note = "renamed to `is_first_at_home`")]
-    pub fn speaks_for_home(self) -> bool {
-        self.is_first_at_home()
-    }
 }
-
-/// The former name of [`WorkerInfo`].
-#[deprecated(note = "renamed to `WorkerInfo`")]
-pub type Seat = WorkerInfo;

@@ -173,15 +173,6 @@ impl History {
         Ok(builder.finish())
     }
 
-    /// The former name of [`History::from_events`].
-    ///
-    /// # Errors
-    /// If they are not a well-formed history.
-    #[deprecated(note = "renamed to `from_events`")]
-    pub fn of(events: impl IntoIterator<Item = (Time, Event)>) -> Result<History, IllFormed> {
-        History::from_events(events)
-    }
-
     /// The number of operations.
     pub fn len(&self) -> usize {
         self.rows.len()

@@ -65,8 +65,6 @@ pub use checker::{Checker, Limits, Progress, Stop, UnknownCause};
 pub use event::{Event, NodeId, Note, Outcome, Process};
 pub use fault::{Fault, FaultId, Injection, Nodes, Schedule, Start};
 pub use figure::Figure;
-#[allow(deprecated, reason = "programs written for the first release name it")]
-pub use generator::Seat;
 pub use generator::{Generator, Step, WorkerInfo};
 pub use history::{History, HistoryBuilder, IllFormed, Marks, Op, OpId, Status, Ties, Wording};
 pub use isolation::{IsolationLevel, IsolationLevels, LevelStatus};

@@ -16,13 +16,6 @@ use crate::time::digits;
 pub struct Timestamp(Duration);
 
 impl Timestamp {
-    /// The current time, for people and for names of files.
-    #[expect(clippy::disallowed_methods, reason = "nothing that must be repeatable depends on it")]
-    #[deprecated(note = "use `Timestamp::from(SystemTime::now())`")]
-    pub fn now() -> Timestamp {
-        SystemTime::now().into()
-    }
-
     /// The time since the start of 1970.
     pub fn since_1970(self) -> Duration {
         self.0

@@ -72,12 +72,6 @@ impl Value {
     pub fn from_entries<const N: usize>(entries: [(&str, Value); N]) -> Value {
         Value::Map(entries.into_iter().map(|(k, v)| (k.to_owned(), v)).collect())
     }
-
-    /// The former name of [`Value::from_entries`].
-    #[deprecated(note = "renamed to `from_entries`")]
-    pub fn of<const N: usize>(entries: [(&str, Value); N]) -> Value {
-        Value::from_entries(entries)
-    }
 }
 
 impl From<()> for Value {

@@ -53,12 +53,6 @@ impl History {
         rows.len()
     }
 
-    /// The former name of [`History::failed_as_observed`].
-    #[deprecated(note = "renamed to `failed_as_observed`")]
-    pub fn vouch(&mut self, f: &str, answer: &str, observed: impl Fn(&str) -> bool) -> usize {
-        self.failed_as_observed(f, answer, observed)
-    }
-
     /// This history in another notation, for a checker that expects one. `word` returns what
     /// changes for an operation.
     #[must_use]
