@@ -6,6 +6,7 @@ use danso_record::{Anomaly, Finding};
 use danso_vocab::stored::ErrorCode;
 use danso_vocab::{History, Plan, Status};
 
+pub(crate) const NAME: &str = "availability";
 /// At most this many of the operations that did not succeed are shown.
 const MAX_SHOWN: usize = 10;
 
@@ -29,12 +30,12 @@ pub(crate) fn judge(history: &History, plan: &Plan) -> Option<Finding> {
     let share = ok as f64 / all as f64;
     let reported = format!("{ok} of {all} operations succeeded");
     if share >= wanted {
-        return Some(Finding::valid("availability", reported));
+        return Some(Finding::valid(NAME, reported));
     }
     let because = match wanted {
         1.0 => format!("{reported}, but all must"),
         _ => format!("{reported}, a share of {share:.4}, but {wanted} must"),
     };
     let anomaly = Anomaly { ops: others, ..Anomaly::new(UNAVAILABLE, because, Vec::new()) };
-    Some(Finding::invalid("availability", vec![anomaly]))
+    Some(Finding::invalid(NAME, vec![anomaly]))
 }

@@ -17,7 +17,7 @@ use crate::case::Case;
 use crate::plan::{closing, table_of};
 
 /// The name of the finding.
-const NAME: &str = "late effects";
+pub(crate) const NAME: &str = "late effects";
 /// The words before and after the size of a backlog.
 const EFFECTS: (&str, &str) = ("", "update");
 

@@ -36,6 +36,7 @@ mod requested;
 mod restarts;
 mod roles;
 mod rules;
+mod run_checks;
 mod serving;
 mod shared_mounts;
 mod status;
@@ -61,6 +62,7 @@ pub use self::reason::align_reason;
 use self::reason::reason;
 use self::rules::Ruling;
 pub use self::unrecorded::keep_anomalies;
+pub use self::run_checks::RUN_CHECKS;
 
 /// Combines the findings of the checkers with the evidence of the run. `interrupted` comes from outside
 /// the history, which may not have been able to record it.

@@ -10,7 +10,7 @@ use danso_vocab::{NodeId, Time};
 
 use crate::case::Case;
 
-const NAME: &str = "restarts";
+pub(crate) const NAME: &str = "restarts";
 /// A node that exits this often may be in a restart loop.
 const MIN_LOOP_EXITS: usize = 3;
 /// How long such a node must have run at least once during the load, unless the load is short.

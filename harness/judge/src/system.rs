@@ -1,9 +1,9 @@
 //! The findings on what the system itself knows: its checks, its logs and its assertions. They come
 //! from the notes of the history alone. What the plan asks for and the history lacks is `unknown`.
 
-mod assertions;
-mod checks;
-mod logs;
+pub(crate) mod assertions;
+pub(crate) mod checks;
+pub(crate) mod logs;
 #[cfg(test)]
 mod tests;
 

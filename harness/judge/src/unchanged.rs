@@ -8,6 +8,8 @@ use danso_workloads::late;
 
 use crate::case::Case;
 
+pub(crate) const NAME: &str = "reads";
+
 /// `others` are the findings of the checkers.
 pub(crate) fn judge(case: Case<'_>, others: &[Finding]) -> Option<Finding> {
     let plan = case.plan?;
@@ -25,7 +27,7 @@ pub(crate) fn judge(case: Case<'_>, others: &[Finding]) -> Option<Finding> {
         "all {reads} reads show the initial state, although {writes} writes were acknowledged: either \
          the system ignores them, or load.time must be longer than its lag"
     );
-    (reads > 0 && writes > 0).then(|| Finding::unknown("reads", reason))
+    (reads > 0 && writes > 0).then(|| Finding::unknown(NAME, reason))
 }
 
 /// Whether a built-in model answers this before any write.

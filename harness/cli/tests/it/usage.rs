@@ -79,7 +79,7 @@ fn what_there_is_can_be_listed() {
     list("targets").exits(0).says("raft-kv").says("--bug stale-read");
     list("workloads").exits(0).says("register").says("params.keys");
     list("faults").exits(0).says("partition").says("majorities-ring").says("on");
-    list("checkers").exits(0).says("linearizable").says("coverage");
+    list("checkers").exits(0).says("linearizable").says("coverage").says("recovery");
     let checkers = list("checkers");
     checkers.exits(0).says("the same total, and no account is overdrawn");
     let workloads = list("workloads");

@@ -10,7 +10,7 @@ use danso_vocab::words::counted;
 use super::listed;
 use crate::examined::Examined;
 
-pub(super) const NAME: &str = "assertions";
+pub(crate) const NAME: &str = "assertions";
 
 pub(super) fn judge(history: &History) -> Result<Examined, DamagedNote> {
     let anomalies = anomalies(history)?;

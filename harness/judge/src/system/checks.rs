@@ -17,7 +17,7 @@ use crate::examined::Examined;
 use crate::late;
 use crate::onset::Onset;
 
-pub(super) const NAME: &str = "checks";
+pub(crate) const NAME: &str = "checks";
 
 pub(super) fn judge(
     history: &History,

@@ -10,7 +10,7 @@ use danso_vocab::{History, Time};
 use super::listed;
 use crate::examined::Examined;
 
-pub(super) const NAME: &str = "logs";
+pub(crate) const NAME: &str = "logs";
 
 pub(super) fn judge(history: &History, patterns: &[String]) -> Result<Examined, DamagedNote> {
     let searched = LogsSearched::all(history)?.pop().map(|(.., searched)| searched);

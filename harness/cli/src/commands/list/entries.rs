@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use anyhow::Context;
 use danso_checkers::CHECKERS;
 use danso_engine::nemesis::{NEMESES, SETTINGS, TIMING};
+use danso_judge::RUN_CHECKS;
 use danso_runner::plan::embedded::{self, EmbeddedTest};
 use danso_targets::{TARGETS, TargetSpec};
 use danso_vocab::{Params, Verdict, Workload};
@@ -202,12 +203,7 @@ fn checkers() -> anyhow::Result<Vec<Group>> {
     for checker in CHECKERS.iter().filter_map(|spec| spec.checker(&Default::default()).ok()) {
         seen.entry(checker.name()).or_insert(checker.decides());
     }
-    let of_runs = [
-        ("nodes", "no node terminated unexpectedly"),
-        ("restarts", "nodes with restart = \"always\" that exited stayed up again"),
-        ("availability", "as many operations succeeded as the test file requires"),
-        ("coverage", "the run tested something: operations succeeded, faults took effect"),
-    ];
     let entry = |(name, about): (&str, &str)| Entry::new("checker", name, about);
-    Ok(vec![group("", seen.into_iter().map(entry)), group("of every run", of_runs.map(entry))])
+    let of_runs = RUN_CHECKS.iter().copied().map(entry);
+    Ok(vec![group("", seen.into_iter().map(entry)), group("of runs", of_runs)])
 }
