@@ -3,8 +3,6 @@
 use std::io::{self, BufRead, BufReader, Read};
 
 use flate2::bufread::MultiGzDecoder;
-use ruzstd::decoding::errors::{FrameDecoderError, ReadFrameHeaderError};
-use ruzstd::decoding::{BlockDecodingStrategy, FrameDecoder};
 
 pub(crate) const BUFFER: usize = 128 << 10;
 
@@ -27,46 +25,8 @@ pub(crate) fn decompress<'a>(data: impl Read + 'a) -> io::Result<Box<dyn Read + 
     Ok(if is_gzip(start) {
         Box::new(MultiGzDecoder::new(data))
     } else if is_zstd(start) {
-        Box::new(Zstd { data, decoder: FrameDecoder::new(), is_in_frame: false })
+        Box::new(zstd::Decoder::with_buffer(data)?)
     } else {
         Box::new(data)
     })
-}
-
-/// A zstd stream of any number of frames. Podman's `zstd:chunked` has many, and skippable ones.
-struct Zstd<R> {
-    data: R,
-    decoder: FrameDecoder,
-    is_in_frame: bool,
-}
-
-impl<R: BufRead> Read for Zstd<R> {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        loop {
-            if self.is_in_frame {
-                if self.decoder.can_collect() > 0 {
-                    return self.decoder.read(buffer);
-                } else if self.decoder.is_finished() {
-                    self.is_in_frame = false;
-                } else {
-                    let one = BlockDecodingStrategy::UptoBlocks(1);
-                    self.decoder.decode_blocks(&mut self.data, one).map_err(io::Error::other)?;
-                }
-                continue;
-            }
-            if self.data.fill_buf()?.is_empty() {
-                return Ok(0);
-            }
-            match self.decoder.reset(&mut self.data) {
-                Ok(()) => self.is_in_frame = true,
-                Err(FrameDecoderError::ReadFrameHeaderError(ReadFrameHeaderError::SkipFrame {
-                    length,
-                    ..
-                })) => {
-                    io::copy(&mut (&mut self.data).take(length.into()), &mut io::sink())?;
-                }
-                Err(error) => return Err(io::Error::other(error)),
-            }
-        }
-    }
 }

@@ -320,9 +320,12 @@ fn guess(source: &mut Source<'_>) -> Result<FileFormat, ReadError> {
         None if bytes.trim_ascii().is_empty() => Ok(Format::Jsonl.into()),
         None => {
             let names = FileFormat::names();
-            let message = format!(
+            let mut message = format!(
                 "this looks like no history danso knows: name its format with --format ({names})"
             );
+            if bytes.trim_ascii_start().first().is_some_and(u8::is_ascii_digit) {
+                message += ", or remove the line numbers if it has any";
+            }
             Err(source.error(0, message))
         }
     }

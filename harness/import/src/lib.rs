@@ -5,6 +5,7 @@
 //! | --- | --- |
 //! | [`history`] | a history of any known format; it detects the format, and what the fields mean |
 //! | [`jsonl`] | the history of a run, with the same reader |
+//! | [`text`] | bytes as text, for histories and all other files that users write |
 //! | `edn` | the syntax of EDN |
 //! | `digits`, `int_list`, `prefix` | fast paths for integers, their lists, and short words |
 //! | `quota` | the limit on the values of one event |
@@ -25,6 +26,7 @@ mod quota;
 #[cfg(test)]
 #[path = "../../vocab/src/strategies.rs"]
 mod strategies;
+pub mod text;
 
 #[cfg(test)]
 use danso_vocab::Value;

@@ -66,35 +66,23 @@ pub fn parse_duration(text: &str) -> Result<Duration, String> {
         ));
     }
     // Keyboards have two letters mu.
-    let written = text.trim().replace('\u{3bc}', "\u{b5}");
+    let mut written = text.trim().replace('\u{3bc}', "\u{b5}");
+    // Programs print floats with more decimals than the nine that jiff reads.
+    if let Some(first) = written.rfind('.').map(|point| point + 1) {
+        let decimals = digits(&written[first..]);
+        written.replace_range(first + decimals.min(9)..first + decimals, "");
+    }
     // 1:99:99 is more likely a mistake than 2:40:39.
     let below_60 = |part: &str| {
         let whole = part.split(['.', ',']).next().unwrap_or_default();
         whole.parse::<u8>().is_ok_and(|whole| whole < 60)
     };
-    let parsed = written.parse::<SignedDuration>().ok().or_else(|| with_any_fractions(&written));
-    parsed
+    written
+        .parse::<SignedDuration>()
+        .ok()
         .filter(|_| written.split(':').skip(1).all(below_60))
         .and_then(|duration| Duration::try_from(duration).ok())
         .ok_or_else(|| format!("`{text}` is not a time: write 30s, 500ms or 1m 30s"))
-}
-
-/// Reads `1.5m 10s`: jiff allows a fraction only in the last unit, and only nine decimals.
-fn with_any_fractions(text: &str) -> Option<SignedDuration> {
-    let has_decimals = |(at, _): &(usize, &str)| digits(&text[at + 1..]) > 0;
-    // One for each unit, from hours to nanoseconds.
-    if text.match_indices(['.', ',']).filter(has_decimals).count() > 6 {
-        return None;
-    }
-    let Some((mark, _)) = text.match_indices(['.', ',']).find(has_decimals) else {
-        return text.parse().ok();
-    };
-    let (before, decimals) = (&text[..mark], digits(&text[mark + 1..]));
-    let after = &text[mark + 1 + decimals..];
-    let unit = after.split(|c: char| c.is_ascii_digit() || c == ',').next()?.trim_end();
-    let up_to_unit = |number: &str| format!("{number}{unit}").parse::<SignedDuration>().ok();
-    let fraction = up_to_unit(&text[..=mark + decimals.min(9)])? - up_to_unit(before)?;
-    with_any_fractions(&format!("{before}{after}"))?.checked_add(fraction)
 }
 
 /// Whether a comma may separate thousands as well as decimals: `1,500`, but not `0,500` or `1,5`.
@@ -151,9 +139,6 @@ mod tests {
             ("PT1M30.5S", 90_500),
             ("+5s", 5_000),
             ("0s", 0),
-            ("1.5m 10s", 100_000),
-            ("1.5 hours, 0.5 min", 5_430_000),
-            ("pt1.5m10s", 100_000),
             ("0,500s", 500),
             ("0:00:01,500", 1_500),
             ("100:0:0", 360_000_000),
@@ -173,6 +158,10 @@ mod tests {
     #[test]
     fn doubtful_durations_are_rejected() {
         for text in ["1:99:99", "0:60:00", "0:00:60.5", "1.5s 2m", "1.5s 2s", "1.5.5s", "5s ago"] {
+            assert!(parse_duration(text).unwrap_err().contains("write 30s"), "{text}");
+        }
+        // Only the last unit may have a fraction.
+        for text in ["1.5m 10s", "1.5 hours, 0.5 min", "pt1.5m10s"] {
             assert!(parse_duration(text).unwrap_err().contains("write 30s"), "{text}");
         }
         for text in ["1,500ms", "12,000 s", "1m 1,500ms", "1,000,000ns"] {

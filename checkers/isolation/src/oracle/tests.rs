@@ -7,7 +7,6 @@ use danso_testing::histories;
 use danso_testing::random::cases;
 use danso_vocab::codec::json;
 use danso_vocab::{History, Rng, Value};
-use ruzstd::decoding::StreamingDecoder;
 
 use super::stores::{StoreConfig, random, simulate};
 use super::{OracleLevel, SmallHistory, TimeOrder, axioms, replay};
@@ -60,7 +59,7 @@ fn stores_keep_their_level() {
 pub(crate) fn recorded(name: &str) -> Vec<(History, Value)> {
     let file = std::fs::File::open(histories::own("elle").join(name)).unwrap();
     let text = match name.ends_with(".zst") {
-        true => std::io::read_to_string(StreamingDecoder::new(file).unwrap()),
+        true => std::io::read_to_string(zstd::Decoder::new(file).unwrap()),
         false => std::io::read_to_string(file),
     };
     let read = |line: &str| {

@@ -55,6 +55,7 @@ const IMPORTS: &[(&str, &[&str])] = &[
         "danso-adapters",
         &[
             "danso-vocab",
+            "danso-import",
             "danso-record",
             "danso-config",
             "danso-protocols",

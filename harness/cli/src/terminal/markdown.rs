@@ -1,171 +1,142 @@
 //! Markdown for a terminal: headings, wrapped paragraphs, lists, tables and code blocks.
-//!
-//! No crate is used, since it reads only our own pages, which use a small part of Markdown.
 
-use std::fmt::Write as _;
+use std::mem::take;
 
-use console::{Style, measure_text_width};
+use console::Style;
 use danso_runner::common::manual::{page, topic_of};
+use pulldown_cmark::{Event, Options, Parser, Tag};
+
+use super::table::wrap_hanging;
 
 /// Columns that text is indented by below its heading.
 const INDENT: usize = 2;
 
 /// Renders Markdown with escape sequences, at most `width` columns wide. Code is never wrapped.
 pub(crate) fn render(markdown: &str, width: usize) -> String {
-    let mut out = String::new();
-    let mut paragraph = Paragraph::default();
-    let mut header: Option<Vec<String>> = None;
-    let mut in_code = false;
-    for line in markdown.lines() {
-        let trimmed = line.trim_start();
-        if trimmed.starts_with("```") {
-            paragraph.flush(&mut out, width);
-            in_code = !in_code;
-            continue;
-        }
-        if in_code {
-            let _ = writeln!(out, "{:1$}{line}", "", INDENT + 2);
-            continue;
-        }
-        if let Some(row) = trimmed.strip_prefix('|') {
-            paragraph.flush(&mut out, width);
-            table_row(&mut out, &mut header, row, width);
-            continue;
-        }
-        header = None;
-        // A terminal cannot show images, and comments are for scripts.
-        if trimmed.starts_with("![") || trimmed.starts_with("<!--") {
-            continue;
-        }
-        let hashes = line.bytes().take_while(|byte| *byte == b'#').count();
-        if hashes > 0 && line[hashes..].starts_with(' ') {
-            paragraph.flush(&mut out, width);
-            let title = inline(line[hashes..].trim());
-            let _ = writeln!(out, "{}", forced().bold().underlined().apply_to(title));
-        } else if trimmed.is_empty() {
-            paragraph.flush(&mut out, width);
-            out.push('\n');
-        } else {
-            let marker = marker(trimmed);
-            if marker > 0 {
-                paragraph.flush(&mut out, width);
-                paragraph.start = line.len() - trimmed.len() + INDENT;
-                paragraph.hanging = marker;
+    let mut layout = Layout { width, indent: INDENT, ..Layout::default() };
+    for (event, range) in Parser::new_ext(markdown, Options::ENABLE_TABLES).into_offset_iter() {
+        let (before, source) = (&markdown[..range.start], &markdown[range]);
+        match event {
+            Event::Start(tag) => layout.start(tag, before, source),
+            Event::End(_) => layout.end(),
+            // Code is kept whole by the wrapping: its spaces do not separate words.
+            Event::Code(code) => {
+                layout.text += &forced().cyan().apply_to(code.replace(' ', "\u{a0}")).to_string();
             }
-            paragraph.push(trimmed);
+            Event::Text(text) => layout.text += &text,
+            Event::SoftBreak | Event::HardBreak => layout.text += " ",
+            Event::InlineHtml(_) if source == "<br>" => layout.text += "; ",
+            Event::InlineHtml(_) if is_comment(source) => {}
+            _ => layout.text += source,
         }
     }
-    paragraph.flush(&mut out, width);
     // Commands copied from the terminal must contain ordinary spaces.
-    out.replace('\u{a0}', " ")
+    layout.out.replace('\u{a0}', " ")
+}
+
+/// The lines so far, and the elements that are not complete.
+#[derive(Default)]
+struct Layout<'a> {
+    out: String,
+    width: usize,
+    /// The open elements, each with the length of `text` and the indentation at its start.
+    open: Vec<(Tag<'a>, usize, usize)>,
+    /// The styled text of the current block or cell.
+    text: String,
+    indent: usize,
+    /// The marker of a list item whose first line has not been written.
+    marker: String,
+    /// The header and the current row of a table.
+    titles: Vec<String>,
+    cells: Vec<String>,
+}
+
+impl<'a> Layout<'a> {
+    /// Opens an element. `source` is its Markdown, and `before` all that precedes it.
+    fn start(&mut self, tag: Tag<'a>, before: &str, source: &str) {
+        let is_inline =
+            matches!(tag, Tag::Emphasis | Tag::Strong | Tag::Link { .. } | Tag::Image { .. });
+        if !is_inline {
+            self.flush();
+            let follows_blank_line = before[before.trim_end().len()..].matches('\n').count() > 1;
+            if follows_blank_line && !self.out.is_empty() && !self.out.ends_with("\n\n") {
+                self.out.push('\n');
+            }
+        }
+        let indent = self.indent;
+        if tag == Tag::Item {
+            self.marker = format!("{} ", source.split_whitespace().next().unwrap_or_default());
+            self.indent += self.marker.len();
+        }
+        self.open.push((tag, self.text.len(), indent));
+    }
+
+    /// Closes the innermost element.
+    fn end(&mut self) {
+        let Some((tag, start, indent)) = self.open.pop() else { return };
+        let text = self.text.split_off(start);
+        match tag {
+            Tag::Emphasis => self.text += &format!("*{text}*"),
+            Tag::Strong => self.text += &bold_words(&text),
+            Tag::Link { dest_url, .. } => self.text += &link(text, &dest_url),
+            // A terminal cannot show images.
+            Tag::Image { .. } => {}
+            Tag::HtmlBlock if is_comment(&text) => {}
+            Tag::Heading { .. } => {
+                self.out += &format!("{}\n", forced().bold().underlined().apply_to(text));
+            }
+            Tag::CodeBlock(_) => {
+                self.out.extend(text.lines().map(|line| format!("{:1$}{line}\n", "", indent + 2)));
+            }
+            Tag::TableCell => self.cells.push(text),
+            Tag::TableHead => self.titles = take(&mut self.cells),
+            Tag::TableRow => self.table_row(),
+            _ => {
+                self.text = text;
+                self.flush();
+            }
+        }
+        self.indent = indent;
+    }
+
+    /// Writes the text so far as a paragraph.
+    fn flush(&mut self) {
+        if !self.text.is_empty() {
+            let (text, marker) = (take(&mut self.text), take(&mut self.marker));
+            self.write(&text, &format!("{marker:>0$}", self.indent), self.indent);
+        }
+    }
+
+    /// Writes wrapped text: its first line after `first`, and the others indented by `rest` columns.
+    fn write(&mut self, text: &str, first: &str, rest: usize) {
+        let lines = wrap_hanging(text, first, &" ".repeat(rest), self.width);
+        self.out.extend(lines.into_iter().map(|line| line + "\n"));
+    }
+
+    /// A row of a table as a list: its first cell, and below it the others, each after the title of
+    /// its column where there are several. Long cells stay readable that way.
+    fn table_row(&mut self) {
+        let cells = take(&mut self.cells);
+        for (i, cell) in cells.into_iter().enumerate().filter(|(_, cell)| !cell.is_empty()) {
+            let title = self.titles.get(i).filter(|it| !it.is_empty() && self.titles.len() > 2);
+            let (text, first, rest) = match title {
+                _ if i == 0 => (bold_words(&cell), INDENT, INDENT + 2),
+                Some(title) => (format!("{title}: {cell}"), INDENT + 4, INDENT + 6),
+                None => (cell, INDENT + 4, INDENT + 4),
+            };
+            self.write(&text, &" ".repeat(first), rest);
+        }
+    }
+}
+
+/// Comments are for scripts.
+fn is_comment(html: &str) -> bool {
+    html.trim_start().starts_with("<!--")
 }
 
 /// Styles apply whatever `console` detects about the output: the caller has decided to style.
 fn forced() -> Style {
     Style::new().force_styling(true)
-}
-
-/// The length of a list item's marker with the space after it, or 0.
-fn marker(line: &str) -> usize {
-    if line.starts_with("- ") || line.starts_with("* ") {
-        return 2;
-    }
-    let digits = line.bytes().take_while(u8::is_ascii_digit).count();
-    if digits > 0 && line[digits..].starts_with(". ") { digits + 2 } else { 0 }
-}
-
-/// The lines of a paragraph or a list item, until it ends.
-#[derive(Default)]
-struct Paragraph {
-    text: String,
-    /// The column it starts in; [`INDENT`] unless it is a list item.
-    start: usize,
-    /// How much further its second and later lines are indented.
-    hanging: usize,
-}
-
-impl Paragraph {
-    fn push(&mut self, line: &str) {
-        if !self.text.is_empty() {
-            self.text.push(' ');
-        }
-        self.text.push_str(line);
-    }
-
-    fn flush(&mut self, out: &mut String, width: usize) {
-        let Paragraph { text, start, hanging } = std::mem::take(self);
-        if !text.is_empty() {
-            let start = start.max(INDENT);
-            wrap(out, &inline(&text), start, start + hanging, width);
-        }
-    }
-}
-
-/// Writes words in lines of at most `width` columns.
-fn wrap(out: &mut String, text: &str, first: usize, rest: usize, width: usize) {
-    let mut column = 0;
-    for word in text.split_ascii_whitespace() {
-        let length = measure_text_width(word);
-        if column == 0 {
-            let _ = write!(out, "{:first$}", "");
-            column = first;
-        } else if column + 1 + length > width {
-            let _ = write!(out, "\n{:rest$}", "");
-            column = rest;
-        } else {
-            out.push(' ');
-            column += 1;
-        }
-        out.push_str(word);
-        column += length;
-    }
-    out.push('\n');
-}
-
-/// A row of a table as a list: its first cell, and below it the others, each after the title of its
-/// column where there are several. Long cells stay readable that way.
-fn table_row(out: &mut String, header: &mut Option<Vec<String>>, row: &str, width: usize) {
-    let cells = cells(&row.replace("<br>", "; "));
-    let Some(titles) = header else {
-        *header = Some(cells);
-        return;
-    };
-    if cells.iter().all(|cell| !cell.is_empty() && cell.bytes().all(|b| b"-: ".contains(&b))) {
-        return;
-    }
-    for (i, cell) in cells.iter().enumerate().filter(|(_, cell)| !cell.is_empty()) {
-        let title = titles.get(i).filter(|title| !title.is_empty() && titles.len() > 2);
-        match title {
-            _ if i == 0 => {
-                wrap(out, &bold_words(&inline(cell)), INDENT, INDENT + 2, width);
-            }
-            Some(title) => {
-                let text = format!("{}: {}", inline(title), inline(cell));
-                wrap(out, &text, INDENT + 4, INDENT + 6, width);
-            }
-            None => wrap(out, &inline(cell), INDENT + 4, INDENT + 4, width),
-        }
-    }
-}
-
-/// Splits a row at its bars, except those in code or after a backslash.
-fn cells(row: &str) -> Vec<String> {
-    let (mut cells, mut cell, mut in_code) = (Vec::new(), String::new(), false);
-    let mut chars = row.trim_end().chars().peekable();
-    while let Some(c) = chars.next() {
-        match c {
-            '\\' if chars.peek() == Some(&'|') => cell.extend(chars.next()),
-            '|' if !in_code => cells.push(std::mem::take(&mut cell).trim().to_owned()),
-            _ => {
-                in_code ^= c == '`';
-                cell.push(c);
-            }
-        }
-    }
-    if !cell.trim().is_empty() {
-        cells.push(cell.trim().to_owned());
-    }
-    cells
 }
 
 /// Each word in bold on its own, so that lines can be broken between them.
@@ -174,46 +145,14 @@ fn bold_words(text: &str) -> String {
     text.split_ascii_whitespace().map(bold).collect::<Vec<_>>().join(" ")
 }
 
-/// Styles code and bold text and replaces links by their text; a link to a page names its topic.
-fn inline(text: &str) -> String {
-    let mut out = String::new();
-    let mut rest = text;
-    while let Some(at) = rest.find(['`', '*', '[']) {
-        out.push_str(&rest[..at]);
-        rest = &rest[at..];
-        let span = |open: &str, close: &str| {
-            let inner = rest.strip_prefix(open)?;
-            inner.split_once(close).filter(|(text, _)| !text.is_empty())
-        };
-        if let Some((code, after)) = span("`", "`") {
-            // Code is kept whole by the wrapping: its spaces do not separate words.
-            let code = code.replace(' ', "\u{a0}");
-            out += &forced().cyan().apply_to(code).to_string();
-            rest = after;
-        } else if let Some((strong, after)) = span("**", "**") {
-            out += &bold_words(&inline(strong));
-            rest = after;
-        } else if let Some((label, (target, after))) =
-            span("[", "](").and_then(|(label, after)| Some((label, after.split_once(')')?)))
-        {
-            out += &inline(label);
-            let page = target.split('#').next().and_then(topic_of).and_then(page);
-            match page.map(|page| page.topic) {
-                Some(topic) if !label.contains(&topic) => {
-                    let _ = write!(out, " (danso\u{a0}help\u{a0}{topic})");
-                }
-                None if target.starts_with("http") => {
-                    let _ = write!(out, " <{target}>");
-                }
-                _ => {}
-            }
-            rest = after;
-        } else {
-            out.push_str(&rest[..1]);
-            rest = &rest[1..];
-        }
+/// The label of a link, with the topic of the page or the URL that it leads to.
+fn link(label: String, target: &str) -> String {
+    let page = target.split('#').next().and_then(topic_of).and_then(page);
+    match page.map(|page| page.topic) {
+        Some(topic) if !label.contains(&topic) => format!("{label} (danso\u{a0}help\u{a0}{topic})"),
+        None if target.starts_with("http") && label != target => format!("{label} <{target}>"),
+        _ => label,
     }
-    out + rest
 }
 
 #[cfg(test)]
@@ -237,8 +176,14 @@ mod tests {
     }
 
     #[test]
+    fn items_contain_lists_and_code() {
+        let text = "<!-- a -->\n\n1. one **two**\n   - <b> c\n\n   ```\n   d\n   ```\n2. e\n";
+        assert_eq!(plain(text, 40), "  1. one two\n     - <b> c\n\n       d\n  2. e\n");
+    }
+
+    #[test]
     fn tables_become_lists() {
-        let two = "| a | b |\n| --- | :-: |\n| `x|y` | one \\| two |\n| z | |\n";
+        let two = "| a | b |\n| --- | :-: |\n| `x\\|y` | one \\| two |\n| z | |\n";
         assert_eq!(plain(two, 40), "  x|y\n      one | two\n  z\n");
         let three = "| a | b | c |\n|---|---|---|\n| 1 | 2 | 3 |\n";
         assert_eq!(plain(three, 40), "  1\n      b: 2\n      c: 3\n");

@@ -1,6 +1,7 @@
 //! Rows of a label and a text that is wrapped at [`WIDTH`] columns.
 
 use console::measure_text_width;
+use textwrap::{Options, WordSplitter};
 
 /// The maximum width of a line.
 pub(crate) const WIDTH: usize = 100;
@@ -22,17 +23,23 @@ pub(crate) fn row(indent: usize, label: &str, column: usize, text: &str) -> Vec<
 
 /// The lines of a text, each indented by `indent` columns.
 pub(crate) fn wrap(text: &str, indent: usize) -> Vec<String> {
-    let mut lines: Vec<String> = Vec::new();
-    for word in text.split_whitespace() {
-        match lines.last_mut() {
-            Some(line) if measure_text_width(line) + 1 + measure_text_width(word) <= WIDTH => {
-                line.push(' ');
-                line.push_str(word);
-            }
-            _ => lines.push(format!("{:indent$}{word}", "")),
-        }
+    let indent = " ".repeat(indent);
+    wrap_hanging(text, &indent, &indent, WIDTH)
+}
+
+/// The words of a text in lines of at most `width` columns. The first line begins with `first`, and
+/// the others with `rest`.
+pub(super) fn wrap_hanging(text: &str, first: &str, rest: &str, width: usize) -> Vec<String> {
+    let words: Vec<_> = text.split_ascii_whitespace().collect();
+    if words.is_empty() {
+        return Vec::new();
     }
-    lines
+    let options = Options::new(width)
+        .initial_indent(first)
+        .subsequent_indent(rest)
+        .break_words(false)
+        .word_splitter(WordSplitter::NoHyphenation);
+    textwrap::wrap(&words.join(" "), options).into_iter().map(String::from).collect()
 }
 
 #[cfg(test)]

@@ -200,7 +200,7 @@ fn spellings_and_encodings_are_read() {
     register(utf16, &[]).exits(1);
     let numbered: String =
         (1..).zip(stale.lines()).map(|(i, line)| format!("{i:6}\t{line}\n")).collect();
-    register(numbered, &[]).exits(1);
+    register(numbered, &[]).exits(254).says("remove the line numbers");
     let other = stale.replace("write", "store");
     register(&other, &["--as", "store=write"]).exits(1);
     let nameless = "{:type :invoke, :f :read}\n{:type :invoke, :f :write, :value 1}";

@@ -4,7 +4,6 @@ use std::os::unix::fs::{FileTypeExt, MetadataExt};
 use std::process::Command;
 
 use danso_testing::require;
-use ruzstd::encoding::{CompressionLevel, compress_to_vec};
 
 use super::*;
 use crate::sys::attribute;
@@ -89,7 +88,7 @@ fn a_repeated_layer_is_listed_once_and_an_opaque_root_is_the_last() {
 fn layers_may_be_compressed() {
     require!(is_root(), "root: run the tests with sudo");
     let layers = ["gzip", "zstd"].map(|name| Tar::new().file("name", name).finish());
-    let zstd = |data: &[u8]| compress_to_vec(data, CompressionLevel::Fastest);
+    let zstd = |data: &[u8]| zstd::encode_all(data, 1).unwrap();
     let skippable = vec![0x50, 0x2a, 0x4d, 0x18, 2, 0, 0, 0, 7, 7];
     let frames = [zstd(&layers[1][..514]), skippable.clone(), zstd(&layers[1][514..]), skippable];
     let fixture = Fixture::new();

@@ -72,7 +72,7 @@ impl<'r> Decoded<'r> {
     /// # Errors
     /// If it cannot be read.
     pub fn open(input: impl Read + 'r, stop: &Stop) -> Result<Self, ReadError> {
-        let mut source = Source::open_table(input)?;
+        let mut source = Source::open(input)?;
         source.stop = stop.clone();
         Ok(Decoded { source, rows: None })
     }

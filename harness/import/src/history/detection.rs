@@ -18,7 +18,6 @@ pub fn sniff(bytes: &[u8]) -> Option<Format> {
 /// if they look like any.
 pub(super) fn detect(bytes: &[u8]) -> Option<FileFormat> {
     let bytes = &bytes[..bytes.len().min(64 << 10)];
-    let bytes = bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(bytes);
     let bytes = bytes[comment::leading(bytes).1..].trim_ascii_start();
     let after = |at: usize| bytes.get(at..).unwrap_or_default().trim_ascii_start();
     let line = bytes.split(|b| *b == b'\n').next().unwrap_or_default();

@@ -1,23 +1,19 @@
 //! [`Source`]: the input in blocks, decompressed and as UTF-8, with positions.
 
-mod encoding;
-mod gzip;
 mod integers;
 mod next;
-mod numbered;
 mod numbers;
-mod returns;
-mod zstd;
 
 use std::io::{self, BufReader, Cursor, Read};
 
 use danso_vocab::Stop;
 use danso_vocab::codec::ReadError;
+use flate2::bufread::MultiGzDecoder;
+use zstd::zstd_safe::zstd_sys::ZSTD_ErrorCode::ZSTD_error_frameParameter_windowTooLarge;
 
-use gzip::Gzip;
+use crate::text;
 use next::Next;
 pub(super) use numbers::WrittenNumbers;
-use zstd::Zstd;
 
 /// Bytes read at a time. Tests read few at a time, so that blocks end at any position.
 const BLOCK: usize = if cfg!(test) { 64 } else { 256 << 10 };
@@ -53,34 +49,22 @@ pub(super) struct Counted {
 
 impl<'r> Source<'r> {
     /// Opens the input and reads its first block. gzip and zstd are detected by their first bytes.
-    pub(super) fn open(input: impl Read + 'r) -> Result<Self, ReadError> {
-        Self::open_with(input, numbered::sniff)
-    }
-
-    /// Opens an input that may be a table without a header, whose first column may have numbers.
-    pub(super) fn open_table(input: impl Read + 'r) -> Result<Self, ReadError> {
-        Self::open_with(input, numbered::sniff_table)
-    }
-
-    fn open_with(
-        mut input: impl Read + 'r,
-        is_numbered: fn(&[u8]) -> bool,
-    ) -> Result<Self, ReadError> {
+    pub(super) fn open(mut input: impl Read + 'r) -> Result<Self, ReadError> {
+        let failed = |error, packed| ReadError::whole(explain(&error, packed));
         let mut magic = Vec::new();
-        let failed = |e: io::Error| ReadError::whole(format!("the input cannot be read: {e}"));
-        input.by_ref().take(4).read_to_end(&mut magic).map_err(failed)?;
-        let gzip = magic.starts_with(&[0x1f, 0x8b]);
-        let zstd = zstd::is_frame(&magic);
-        let whole = Cursor::new(magic).chain(input);
-        let (input, packed): (Box<dyn Read + 'r>, _) = if gzip {
-            (Box::new(Gzip::new(BufReader::with_capacity(BLOCK, whole))), Some("gzip"))
-        } else if zstd {
-            (Box::new(Zstd::new(BufReader::with_capacity(BLOCK, whole))), Some("zstd"))
-        } else {
-            (Box::new(whole), None)
+        input.by_ref().take(4).read_to_end(&mut magic).map_err(|e| failed(e, None))?;
+        let whole = Cursor::new(magic.clone()).chain(input);
+        let buffered = |input| BufReader::with_capacity(BLOCK, input);
+        let (input, packed) = match magic[..] {
+            [0x1f, 0x8b, ..] => (text::as_utf8(MultiGzDecoder::new(buffered(whole))), Some("gzip")),
+            // `pzstd` begins with a skippable frame.
+            [0x28, 0xb5, 0x2f, 0xfd] | [0x50..=0x5f, 0x2a, 0x4d, 0x18] => {
+                (zstd::Decoder::with_buffer(buffered(whole)).and_then(text::as_utf8), Some("zstd"))
+            }
+            _ => (text::as_utf8(whole), None),
         };
         let mut source = Source {
-            input,
+            input: input.map_err(|e| failed(e, packed))?,
             packed,
             buffer: Vec::new(),
             start: 0,
@@ -92,32 +76,10 @@ impl<'r> Source<'r> {
             stop: Stop::new(),
             numbers: None,
         };
-        source.fill_to(4)?;
-        if let Some(order) = encoding::Utf16::sniff(source.rest()) {
-            source.through(|input| Box::new(encoding::Decoder::new(input, order)));
-            source.fill_to(3)?;
+        match text::unsupported(source.peek()?) {
+            Some(why) => Err(source.error(0, why.to_owned())),
+            None => Ok(source),
         }
-        // A byte-order mark has no meaning in UTF-8.
-        if source.rest().starts_with(b"\xef\xbb\xbf") {
-            source.start = 3;
-        }
-        if returns::sniff(source.peek()?) {
-            source.through(|input| Box::new(returns::LineFeeds(input)));
-        }
-        if source.peek()?.first().is_some_and(|b| b.is_ascii_digit() || b.is_ascii_whitespace())
-            && is_numbered(source.peek()?)
-        {
-            source.through(|input| Box::new(numbered::Lines::new(BufReader::new(input))));
-        }
-        Ok(source)
-    }
-
-    /// Replaces the input by what `change` makes of it, including the bytes read but not consumed.
-    fn through(&mut self, change: impl FnOnce(Box<dyn Read + 'r>) -> Box<dyn Read + 'r>) {
-        let read = Cursor::new(self.rest().to_vec());
-        let input = std::mem::replace(&mut self.input, Box::new(io::empty()));
-        self.input = change(Box::new(read.chain(input)));
-        (self.start, self.end, self.ended) = (0, 0, false);
     }
 
     /// Reads enough to detect the format.
@@ -213,21 +175,10 @@ impl<'r> Source<'r> {
                 }
             }
         });
-        match (read, self.packed) {
-            (Ok(read), _) => {
-                self.end += read;
-                self.ended = read == 0;
-                Ok(())
-            }
-            (Err(e), None) => Err(self.error(self.end, format!("the input cannot be read: {e}"))),
-            (Err(e), Some(_)) if e.kind() == io::ErrorKind::Unsupported => {
-                Err(self.error(self.end, e.to_string()))
-            }
-            (Err(e), Some(packed)) => Err(self.error(
-                self.end,
-                format!("the {packed} data is damaged or cut off ({e}): get the whole file"),
-            )),
-        }
+        let read = read.map_err(|e| self.error(self.end, explain(&e, self.packed)))?;
+        self.end += read;
+        self.ended = read == 0;
+        Ok(())
     }
 
     /// Line and column of the byte at `at` of [`Source::rest`], counted from 0.
@@ -252,5 +203,22 @@ impl<'r> Source<'r> {
     pub(super) fn error(&self, at: usize, message: String) -> ReadError {
         let (line, column) = self.place(at.min(self.rest().len()));
         ReadError { line: line + 1, column: column + 1, message }
+    }
+}
+
+/// The message for an error of an input that is compressed in the format `packed`, if any.
+fn explain(error: &io::Error, packed: Option<&str>) -> String {
+    let of_zstd = error.get_ref().and_then(|inner| inner.downcast_ref::<zstd::Error>());
+    if of_zstd.is_some_and(|error| error.is(ZSTD_error_frameParameter_windowTooLarge)) {
+        return "the zstd data needs a window of more than 128 MiB: unpack it with `zstd -d --long=31`"
+            .to_owned();
+    }
+    match (text::malformed(error), packed) {
+        (Some(why), _) => why.to_owned(),
+        (None, Some(packed)) => format!(
+            "the {packed} data is damaged or cut off ({error}): get the whole file, or unpack it \
+             with `{packed} -d`"
+        ),
+        (None, None) => format!("the input cannot be read: {error}"),
     }
 }

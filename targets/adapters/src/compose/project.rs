@@ -159,8 +159,7 @@ impl Project {
         let wrong = |error: serde_json::Error| {
             format!("expected the output of `docker compose config --format json`: {error}")
         };
-        let mut json: Json =
-            serde_json::from_str(text.trim_start_matches('\u{feff}')).map_err(wrong)?;
+        let mut json: Json = serde_json::from_str(text).map_err(wrong)?;
         unescape(&mut json);
         Ok(Project { folder: folder.to_owned(), ..Project::deserialize(json).map_err(wrong)? })
     }

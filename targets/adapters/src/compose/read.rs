@@ -40,8 +40,8 @@ pub(super) fn project(
                         `profiles`, or name the YAML file"
                 .to_owned());
         }
-        let not_text = |_| format!("{} is not UTF-8: save it in that encoding", first.display());
-        Project::parse(std::str::from_utf8(text).map_err(not_text)?, folder)
+        let not_text = |error| format!("{}: {error}", first.display());
+        Project::parse(&danso_import::text::decode(text).map_err(not_text)?, folder)
     };
     read().map_err(|why: String| ConfigError::new(why).at("file"))
 }

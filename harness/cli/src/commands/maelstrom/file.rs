@@ -98,9 +98,10 @@ fn nodes(args: &MaelstromArgs) -> Result<(u16, Option<Entry>), String> {
     }
     let mut names = Vec::new();
     if let Some(file) = &args.nodes_file {
-        let text = std::fs::read_to_string(file)
-            .map_err(|e| format!("--nodes-file {}: {e}", file.display()))?;
-        names.extend(text.trim_start_matches('\u{feff}').lines().map(str::to_owned));
+        let wrong = |why: String| format!("--nodes-file {}: {why}", file.display());
+        let bytes = std::fs::read(file).map_err(|e| wrong(e.to_string()))?;
+        let text = danso_import::text::decode(&bytes).map_err(|e| wrong(e.to_string()))?;
+        names.extend(text.lines().map(str::to_owned));
     }
     names.extend(args.nodes.iter().flat_map(|names| names.split(',')).map(str::to_owned));
     names.extend(args.node.iter().cloned());

@@ -10,17 +10,15 @@ use danso_vocab::{Timestamp, Value};
 use super::{RowSink, RowsEnd, is_terminated};
 use crate::history::fields::MAX_FIELDS;
 use crate::history::framing::rows::Rows;
-use crate::history::framing::table::{self, Layout, Table};
+use crate::history::framing::table::{self, Layout, NO_DELIMITER, Table};
 use crate::history::source::Source;
 
 /// The length of a Unix time in seconds.
 const MIN_TIMESTAMP_CHARS: usize = 10;
-/// The delimiter of tables whose lines are split by [`words`]. No text contains it.
-const NO_DELIMITER: u8 = 0;
 
 pub(super) fn read(source: &mut Source<'_>, sink: &mut dyn RowSink) -> Result<RowsEnd, ReadError> {
     let (layout, has_header) = layout(source.peek()?, sink);
-    let mut table = Table::new(layout);
+    let mut table = Table::new(layout, source.peek()?)?;
     let (mut names, mut columns, mut shortest_last) = (None, 0, None::<usize>);
     while let Some(line) = table.next(source)? {
         let cells = table.rows.cells().map(|cell| table::text(cell, line));

@@ -45,7 +45,6 @@ fn rows_are_found_in_tables_and_json() {
         "1\task\n2\tpay\n",
         "1 ask\n2 pay\n",
         " 1 | ask\n 2 | pay\n",
-        "   1\tid,step\n   2\t1,ask\n   3\t2,pay\n",
         " id | step \n----+-----\n  1 | ask\n  2 | pay\n(2 rows)\n\n",
         "+---+\n| id | step |\n|:--|--|\n| 1 | ask |\n| 2 | pay |\n+---+\n2 rows in set (0.1 sec)\n",
         "+---+\n| 1 | ask |\n| 2 | pay |\n+---+\n",
@@ -71,6 +70,20 @@ fn rows_are_found_in_tables_and_json() {
     assert_eq!(read(&format!("{a}\n{{\"id\":1,\n{b}")).unwrap_err().line, 3);
     let large = format!("{{\"step\":[{}1]}}", "{},".repeat(Quota::MAX_VALUES / Quota::MAP_WEIGHT));
     assert!(read(&large).unwrap_err().message.contains("more than"));
+}
+
+#[test]
+fn line_numbers_do_not_become_part_of_a_cell() {
+    for text in [
+        "   1\tid,step\n   2\t1,ask\n   3\t2,pay\n",
+        "   1\tToday\n   2\t\n   3\t id | step\n   4\t  1 | ask\n",
+        "1  a,ask\n2  b,pay\n",
+        "3:id\tstep\n7:1\task\n",
+        "1\t{\"id\":1,\"step\":\"ask\"}\n2\t{\"id\":2,\"step\":\"pay\"}\n",
+    ] {
+        assert!(read(text).unwrap_err().message.contains("remove the line numbers"), "{text}");
+    }
+    read("09:00:01,ask\n09:00:02,pay\n").unwrap();
 }
 
 #[test]

@@ -8,6 +8,8 @@ use crate::history::source::Source;
 
 /// Rows above the header, such as titles.
 const MAX_TITLE_ROWS: usize = 30;
+/// The delimiter of tables whose lines are split into words. No text contains it.
+pub(in super::super) const NO_DELIMITER: u8 = 0;
 
 /// The notation of a table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -54,6 +56,21 @@ fn is_decoration(rows: &Rows) -> bool {
             .any(|words| counted.starts_with(words))
 }
 
+/// Whether line numbers, as `cat -n` and `grep -n` print them, would become part of the first column.
+fn has_line_numbers(start: &[u8], delimiter: u8) -> bool {
+    let number = |line: &[u8]| {
+        let cell = line.split(|byte| *byte == delimiter).next()?.trim_ascii();
+        let digits = cell.iter().position(|byte| b"\t: ".contains(byte))?;
+        std::str::from_utf8(&cell[..digits]).ok()?.parse::<u64>().ok()
+    };
+    let lines = start.split(|byte| *byte == b'\n');
+    let filled = lines.filter(|line| line.iter().any(|byte| !b"0123456789:\t\r ".contains(byte)));
+    let numbers: Option<Vec<u64>> = filled.take(3).map(number).collect();
+    // Where spaces separate the cells, the numbers are a column of their own.
+    delimiter != NO_DELIMITER
+        && numbers.is_some_and(|it| it.len() > 1 && it.is_sorted_by(|a, b| a < b))
+}
+
 /// The rows of a table that have content.
 pub(in super::super) struct Table {
     /// The current row.
@@ -64,8 +81,12 @@ pub(in super::super) struct Table {
 }
 
 impl Table {
-    pub(in super::super) fn new(layout: Layout) -> Table {
-        Table { rows: Rows::new(layout.delimiter), titles: layout.above, header: Vec::new() }
+    /// A table that begins with the bytes `start`.
+    pub(in super::super) fn new(layout: Layout, start: &[u8]) -> Result<Table, ReadError> {
+        if has_line_numbers(start, layout.delimiter) {
+            return Err(error(1, "the lines of this table are numbered: remove the line numbers"));
+        }
+        Ok(Table { rows: Rows::new(layout.delimiter), titles: layout.above, header: Vec::new() })
     }
 
     /// Makes the current row the header, which concatenated files repeat.

@@ -73,7 +73,7 @@ pub(super) fn read(
         b';' => Commas::Decimal,
         _ => Commas::Detected,
     });
-    let mut table = Table::new(layout);
+    let mut table = Table::new(layout, source.peek()?)?;
     let mut header: Vec<Heading> = Vec::new();
     while let Some(line) = table.next(source)? {
         if header.is_empty() {

@@ -1,7 +1,5 @@
 //! Which inputs are rejected, at which position, and with which fix.
 
-use ruzstd::encoding::{CompressionLevel, compress_to_vec};
-
 use super::*;
 
 /// Reads `text` and shows the error as `line:column: message`.
@@ -99,7 +97,10 @@ fn packed_histories_are_unpacked_and_cut_ones_refused() {
     let mut gzip = GzEncoder::new(Vec::new(), Compression::default());
     gzip.write_all(text.as_bytes()).unwrap();
     let gzip = gzip.finish().unwrap();
-    let zstd = compress_to_vec(text.as_bytes(), CompressionLevel::Fastest);
+    let mut zstd = zstd::Encoder::new(Vec::new(), 1).unwrap();
+    zstd.include_checksum(true).unwrap();
+    zstd.write_all(text.as_bytes()).unwrap();
+    let zstd = zstd.finish().unwrap();
     for packed in [&gzip, &zstd] {
         let loaded = read(packed.as_slice(), &Options::default()).unwrap();
         assert_eq!(loaded.history.len(), 300);
@@ -110,9 +111,20 @@ fn packed_histories_are_unpacked_and_cut_ones_refused() {
                 assert!(error.message.contains("damaged or cut off"), "{error}");
             }
         }
+        let twice = packed.repeat(2);
+        assert_eq!(read(twice.as_slice(), &Options::default()).unwrap().history.len(), 600);
+        let mut damaged = packed.clone();
+        *damaged.last_mut().unwrap() ^= 1;
+        let followed = |bytes: &[u8]| [packed, bytes].concat();
+        for wrong in [damaged, followed(&packed[..2]), followed(b"text"), followed(&[0; 512])] {
+            let error = read(wrong.as_slice(), &Options::default()).unwrap_err();
+            assert!(error.message.contains("unpack it with"), "{error}");
+        }
     }
-    let twice = [gzip.as_slice(), gzip.as_slice()].concat();
-    assert_eq!(read(twice.as_slice(), &Options::default()).unwrap().history.len(), 600);
+    let skippable = b"\x51\x2a\x4d\x18\x03\0\0\0abc";
+    let frames = [skippable, &zstd[..], skippable, &zstd].concat();
+    assert_eq!(read(frames.as_slice(), &Options::default()).unwrap().history.len(), 600);
+    read(&skippable[..10], &Options::default()).unwrap_err();
 }
 
 #[test]
@@ -177,6 +189,6 @@ fn a_large_zstd_window_is_not_called_damage() {
     // A frame with a window of 2^30 bytes and one empty block.
     let frame = [0x28, 0xb5, 0x2f, 0xfd, 0, 20 << 3, 1, 0, 0];
     let message = read(&frame[..], &Options::default()).unwrap_err().message;
-    assert!(message.contains("window of 1024 MiB") && message.contains("--long=31"), "{message}");
+    assert!(message.contains("window of more") && message.contains("--long=31"), "{message}");
     assert!(!message.contains("damaged"), "{message}");
 }

@@ -1,7 +1,6 @@
 //! No input makes a reader panic.
 
 use proptest::prelude::*;
-use ruzstd::decoding::StreamingDecoder;
 
 use super::*;
 
@@ -103,7 +102,7 @@ fn no_edit_of_a_recorded_history_does() {
         let bytes = std::fs::read(&path).unwrap();
         if path.extension().is_some_and(|e| e == "zst") {
             let mut text = Vec::new();
-            StreamingDecoder::new(bytes.as_slice()).unwrap().read_to_end(&mut text).unwrap();
+            zstd::Decoder::new(bytes.as_slice()).unwrap().read_to_end(&mut text).unwrap();
             bases.push(text[..text.len().min(3000)].to_vec());
             bases.push(bytes[..bytes.len().min(2000)].to_vec());
         } else {

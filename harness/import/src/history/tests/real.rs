@@ -3,7 +3,6 @@
 use std::fs::File;
 
 use danso_vocab::Status;
-use ruzstd::decoding::StreamingDecoder;
 
 use super::*;
 
@@ -25,7 +24,7 @@ fn all_files_read_and_nothing_is_lost() {
         let (wanted, invoked) = match loaded.format {
             Format::Jsonl => {
                 let packed = File::open(&path).unwrap();
-                let text = std::io::read_to_string(StreamingDecoder::new(packed).unwrap()).unwrap();
+                let text = std::io::read_to_string(zstd::Decoder::new(packed).unwrap()).unwrap();
                 (text.lines().count(), text.matches("\"type\":\"invoke\"").count())
             }
             Format::Edn | Format::Kv | Format::Log => {

@@ -21,32 +21,23 @@ fn utf16(text: &str, unit: fn(u16) -> [u8; 2]) -> Vec<u8> {
 }
 
 #[test]
-fn encodings_and_numbers_of_lines_change_nothing() {
+fn encodings_and_line_ends_change_nothing() {
     for text in [JSONL, EDN, TXT] {
         let want = seen(&strict(text).unwrap().history);
         let marked = format!("\u{feff}{text}");
-        let numbered: String =
-            (1..).zip(text.lines()).map(|(i, line)| format!("{i:6}\t{line}\n")).collect();
-        let grepped: String =
-            (1..).zip(text.lines()).map(|(i, line)| format!("{}:{line}\r\n", 3 * i)).collect();
         let long = "\n".repeat(9000) + text;
         let mut variants = vec![
             utf16(&marked, u16::to_le_bytes),
             utf16(&marked, u16::to_be_bytes),
-            utf16(text, u16::to_le_bytes),
-            utf16(text, u16::to_be_bytes),
-            utf16(&long.replace('\n', "\r\n"), u16::to_le_bytes),
+            utf16(&format!("\u{feff}{}", long.replace('\n', "\r\n")), u16::to_le_bytes),
             marked.into_bytes(),
-            numbered.replace('\t', "  ").into_bytes(),
-            numbered.into_bytes(),
-            grepped.into_bytes(),
             text.replace('\n', "\r\n\r\n \r\n").into_bytes(),
-            text.replace('\n', "\r").into_bytes(),
         ];
         for plain in variants.clone() {
             let mut gzip = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
             gzip.write_all(&plain).unwrap();
             variants.push(gzip.finish().unwrap());
+            variants.push(zstd::encode_all(plain.as_slice(), 1).unwrap());
         }
         for (i, bytes) in variants.iter().enumerate() {
             let loaded = read(bytes.as_slice(), &Options::default());
@@ -54,8 +45,58 @@ fn encodings_and_numbers_of_lines_change_nothing() {
             assert_eq!(seen(&loaded.history), want, "variant {i} of {text}");
         }
     }
-    let cut = &utf16(JSONL, u16::to_le_bytes)[..141];
-    assert!(read(cut, &Options::default()).is_err());
+}
+
+#[test]
+fn invalid_utf_16_is_rejected() {
+    let whole = utf16(&format!("\u{feff}{JSONL}"), u16::to_le_bytes);
+    let low_surrogate = whole.windows(2).position(|unit| unit == [0x00, 0xde]).unwrap();
+    let unpaired = [&whole[..low_surrogate], &whole[low_surrogate + 2..]].concat();
+    for bytes in [&whole[..whole.len() - 1], &unpaired] {
+        for tail in [Tail::Strict, Tail::Torn] {
+            let error = read(bytes, &Options { tail, ..Options::default() }).unwrap_err();
+            assert!(error.message.contains("not valid UTF-16"), "{error}");
+        }
+    }
+}
+
+#[test]
+fn other_ways_to_save_a_history_are_never_misread() {
+    let log: String = TXT.lines().map(|line| format!("INFO jepsen.util - {line}\n")).collect();
+    let csv = "key,process,f,value,result,start,end\na,0,write,1,,1,2\nb,1,read,,1,3,4\n";
+    let named = |name: &str| Some(name.parse().unwrap());
+    for (text, name) in [(JSONL, "jsonl"), (EDN, "edn"), (TXT, "txt"), (&log, "log"), (csv, "csv")]
+    {
+        let numbered = |prefix: fn(usize) -> String| -> Vec<u8> {
+            let lines = (1..).zip(text.lines()).map(|(i, line)| format!("{}{line}\n", prefix(i)));
+            lines.collect::<String>().into_bytes()
+        };
+        for (format, lenient) in [(None, false), (named(name), false), (named(name), true)] {
+            let options = ReadOptions { format, lenient, ..ReadOptions::default() };
+            let read = |bytes: &[u8]| read_with(bytes, &options).map(|it| seen(&it.history));
+            for (bytes, why) in [
+                (utf16(text, u16::to_le_bytes), "without a byte-order mark"),
+                (utf16(text, u16::to_be_bytes), "without a byte-order mark"),
+                (text.replace('\n', "\r").into_bytes(), "lone carriage return"),
+            ] {
+                assert!(read(&bytes).unwrap_err().message.contains(why), "{name}: {why}");
+            }
+            for bytes in [
+                numbered(|i| format!("{i:6}\t")),
+                numbered(|i| format!("{i:6}  ")),
+                numbered(|i| format!("{}:", 3 * i)),
+            ] {
+                let shown = String::from_utf8_lossy(&bytes);
+                match read(&bytes) {
+                    Ok(history) => assert_eq!(history, read(text.as_bytes()).unwrap(), "{shown}"),
+                    Err(error) => assert!(
+                        format.is_some() || error.message.contains("remove the line numbers"),
+                        "{shown}: {error}"
+                    ),
+                }
+            }
+        }
+    }
 }
 
 #[test]

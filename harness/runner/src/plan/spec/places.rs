@@ -200,7 +200,7 @@ fn find(text: &str, path: &[&str]) -> Option<Found> {
 }
 
 /// Line and column, from 1, of a byte in a text.
-pub fn place(text: &str, at: usize) -> (usize, usize) {
+fn place(text: &str, at: usize) -> (usize, usize) {
     let before = &text[..at.min(text.len())];
     let line = before.matches('\n').count() + 1;
     let column = before.rsplit('\n').next().map_or(0, |l| l.chars().count()) + 1;

@@ -1,5 +1,4 @@
-//! Reads TOML files in the encodings that editors use: with a byte order mark, as UTF-16, with the
-//! line ends of any system.
+//! Reads TOML files, and reports errors with their positions.
 
 use serde::de::DeserializeOwned;
 use serde_json::{Number, Value as Json};
@@ -7,7 +6,7 @@ use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
 use super::one_line;
-use super::places::{Places, place};
+use super::places::Places;
 use crate::common::error::usage;
 
 /// Reads a text file.
@@ -16,37 +15,9 @@ use crate::common::error::usage;
 /// If it cannot be read or is not text.
 pub fn read(path: &str) -> anyhow::Result<Places> {
     let bytes = std::fs::read(path).map_err(|e| usage(format!("{path}: {e}")))?;
-    let text = decoded(&bytes).map_err(|why| usage(format!("{path}{why}")))?;
+    let text = danso_import::text::decode(&bytes)
+        .map_err(|e| usage(format!("{path}:{}:{}: {}", e.line, e.column, e.message)))?;
     Ok(Places::new(path, text))
-}
-
-/// The text of these bytes, without a byte order mark.
-///
-/// # Errors
-/// The position where they are not text, and the fix.
-fn decoded(bytes: &[u8]) -> Result<String, String> {
-    let wide = |bytes: &[u8], read: fn([u8; 2]) -> u16| {
-        let units = bytes.as_chunks().0.iter().copied().map(read);
-        let text: Result<String, _> = char::decode_utf16(units).collect();
-        text.map_err(|_| ": this is neither UTF-8 nor UTF-16: save it as UTF-8".to_owned())
-    };
-    let text = match bytes {
-        [0xFF, 0xFE, rest @ ..] => wide(rest, u16::from_le_bytes)?,
-        [0xFE, 0xFF, rest @ ..] => wide(rest, u16::from_be_bytes)?,
-        // No TOML file begins with a zero byte, or has one after its first letter.
-        [first, 0, ..] if *first != 0 => wide(bytes, u16::from_le_bytes)?,
-        [0, second, ..] if *second != 0 => wide(bytes, u16::from_be_bytes)?,
-        _ => match std::str::from_utf8(bytes) {
-            Ok(text) => text.strip_prefix('\u{feff}').unwrap_or(text).to_owned(),
-            Err(error) => {
-                let before = String::from_utf8_lossy(&bytes[..error.valid_up_to()]);
-                let (line, column) = place(&before, before.len());
-                return Err(format!(":{line}:{column}: this is not UTF-8: save the file as UTF-8"));
-            }
-        },
-    };
-    // TOML accepts the line ends of Windows, but not single carriage returns.
-    Ok(if text.contains('\n') { text } else { text.replace('\r', "\n") })
 }
 
 /// Reads TOML into a type.
@@ -131,29 +102,6 @@ fn typographic(text: &str, at: usize) -> Option<(usize, String)> {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn text_is_read_however_it_was_saved() {
-        let text = "a = \"ü\"\nb = 1\n";
-        let wide = |order: fn(u16) -> [u8; 2]| -> Vec<u8> {
-            text.encode_utf16().flat_map(order).collect()
-        };
-        let marked = |mark: &[u8], bytes: Vec<u8>| [mark, &bytes].concat();
-        for bytes in [
-            text.as_bytes().to_vec(),
-            marked(b"\xEF\xBB\xBF", text.as_bytes().to_vec()),
-            wide(u16::to_le_bytes),
-            wide(u16::to_be_bytes),
-            marked(b"\xFF\xFE", wide(u16::to_le_bytes)),
-            marked(b"\xFE\xFF", wide(u16::to_be_bytes)),
-            text.replace('\n', "\r").into_bytes(),
-        ] {
-            assert_eq!(decoded(&bytes).as_deref(), Ok(text), "{bytes:?}");
-        }
-        assert_eq!(decoded(b""), Ok(String::new()));
-        let latin = decoded(b"a = 1\nb = \"\xFC\"").unwrap_err();
-        assert!(latin.starts_with(":2:6: this is not UTF-8"), "{latin}");
-    }
 
     #[test]
     fn typographic_characters_are_named_where_they_stand() {

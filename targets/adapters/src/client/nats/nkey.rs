@@ -4,16 +4,16 @@
 //! first), in base32 without padding. Because of its first byte, the public key of a user begins
 //! with `U`; a seed begins with `S` and the letter for the type of its key.
 //!
-//! The `nkeys` crate is not used, because it brings a second implementation of Ed25519: here ring
-//! signs, and only the encoding is our own.
+//! The `nkeys` crate is not used, because it brings a second implementation of Ed25519 beside ring's.
 
 use std::fmt;
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use crc::{CRC_16_XMODEM, Crc};
+use data_encoding::BASE32_NOPAD;
 use ring::signature::{Ed25519KeyPair, KeyPair};
 
-const ALPHABET: &[u8; 32] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
 /// The type byte of a user's public key.
 const USER: u8 = 20 << 3;
 /// The type of a seed, in the upper five bits.
@@ -38,7 +38,7 @@ impl Nkey {
     /// If it is invalid. The error does not repeat it.
     pub(super) fn new(seed: &str) -> Result<Nkey, String> {
         let wrong = || "this is not the seed of a user: it begins with SU and has 58 characters";
-        let bytes = decode(seed.trim()).ok_or_else(wrong)?;
+        let bytes = BASE32_NOPAD.decode(seed.trim().as_bytes()).map_err(|_| wrong())?;
         let (key, sum) = bytes.split_last_chunk::<2>().ok_or_else(wrong)?;
         let kind = key.first().map(|first| first & 0xf8);
         let of = key.first().zip(key.get(1)).map(|(a, b)| (a & 7) << 5 | b >> 3);
@@ -49,7 +49,7 @@ impl Nkey {
         let mut public = vec![USER];
         public.extend_from_slice(pair.public_key().as_ref());
         public.extend_from_slice(&checksum(&public));
-        Ok(Nkey { pair, public: encode(&public) })
+        Ok(Nkey { pair, public: BASE32_NOPAD.encode(&public) })
     }
 
     /// The public key, which the server knows.
@@ -64,42 +64,7 @@ impl Nkey {
 }
 
 fn checksum(bytes: &[u8]) -> [u8; 2] {
-    let mut sum = 0_u16;
-    for byte in bytes {
-        sum ^= u16::from(*byte) << 8;
-        for _ in 0..8 {
-            sum = if sum & 0x8000 == 0 { sum << 1 } else { sum << 1 ^ 0x1021 };
-        }
-    }
-    sum.to_le_bytes()
-}
-
-fn decode(text: &str) -> Option<Vec<u8>> {
-    let (mut bytes, mut bits, mut held) = (Vec::new(), 0_u32, 0);
-    for letter in text.bytes() {
-        let value = ALPHABET.iter().position(|known| *known == letter)?;
-        (bits, held) = (bits << 5 | value as u32, held + 5);
-        if held >= 8 {
-            held -= 8;
-            bytes.push((bits >> held) as u8);
-        }
-    }
-    Some(bytes)
-}
-
-fn encode(bytes: &[u8]) -> String {
-    let (mut text, mut bits, mut held) = (String::new(), 0_u32, 0);
-    for byte in bytes {
-        (bits, held) = (bits << 8 | u32::from(*byte), held + 8);
-        while held >= 5 {
-            held -= 5;
-            text.push(char::from(ALPHABET[(bits >> held & 31) as usize]));
-        }
-    }
-    if held > 0 {
-        text.push(char::from(ALPHABET[(bits << (5 - held) & 31) as usize]));
-    }
-    text
+    Crc::<u16>::new(&CRC_16_XMODEM).checksum(bytes).to_le_bytes()
 }
 
 #[cfg(test)]
@@ -111,7 +76,7 @@ pub(super) mod tests {
         let mut key = vec![SEED | USER >> 5, (USER & 31) << 3];
         key.extend_from_slice(&bytes);
         key.extend_from_slice(&checksum(&key));
-        encode(&key)
+        BASE32_NOPAD.encode(&key)
     }
 
     #[test]
@@ -121,7 +86,7 @@ pub(super) mod tests {
         let key = Nkey::new(&seed).unwrap();
         // Computed with RFC 8032's own code.
         assert_eq!(key.public(), "UDVEU3DD4KOFECV66VIHWEZOYX4ZKR3WV27L464SIIPOU2IUI3JCYSJF");
-        let bytes = decode(key.public()).unwrap();
+        let bytes = BASE32_NOPAD.decode(key.public().as_bytes()).unwrap();
         assert_eq!(checksum(&bytes[..33]), bytes[33..]);
         let verify =
             ring::signature::UnparsedPublicKey::new(&ring::signature::ED25519, &bytes[1..33]);
