@@ -4,7 +4,6 @@
 //! the engine a client. The nodes of bundled targets are part of the one binary and run as `danso
 //! node NAME …`.
 
-mod aliases;
 mod batch;
 mod cache;
 mod crdt;
@@ -33,6 +32,7 @@ use std::sync::Arc;
 use danso_engine::target::{RunNode, Target};
 use danso_vocab::{ParamSpec, Value};
 
+pub use self::kit::options::in_millis;
 pub use self::mode::{Mode, Setting};
 
 /// A deliberate bug that a target can be configured to contain: a canary for the checkers.
@@ -79,24 +79,6 @@ pub struct TargetSpec {
     pub build: Build,
     /// What `danso node NAME ARGS…` runs, if the target has a node in this binary.
     pub node: Option<RunNode>,
-}
-
-impl TargetSpec {
-    /// The name to show for one of [`TargetSpec::options`], which has the names that plans store.
-    pub fn standard_name<'n>(&self, option: &'n str) -> &'n str {
-        aliases::standard_name(self.name, option)
-    }
-
-    /// The options that a user has given, with the names and units that plans store.
-    ///
-    /// # Errors
-    /// If an option is given under both of its names, or has an invalid duration.
-    pub fn stored_options(
-        &self,
-        given: &BTreeMap<String, Value>,
-    ) -> Result<BTreeMap<String, Value>, String> {
-        aliases::resolve(self.name, &kit::options::in_millis(given)?)
-    }
 }
 
 /// All bundled targets.

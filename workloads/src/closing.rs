@@ -60,9 +60,6 @@ impl Generator for FinalRead {
     }
 }
 
-/// The former name of [`FinalRead`].
-pub type AskHome = FinalRead;
-
 /// Makes these calls one after the other, each until it succeeds.
 pub(crate) struct FinalReads {
     remaining: VecDeque<Call>,

@@ -17,7 +17,6 @@ mod creation;
 mod definition;
 mod documents;
 mod earlier;
-mod error;
 mod keys;
 mod model;
 mod names;
@@ -29,13 +28,13 @@ mod values;
 #[cfg(test)]
 mod tests;
 
+use danso_config::ConfigError;
 use danso_vocab::{ParamError, ParamSpec, Params, Value, Workload};
 use schemars::{Schema, SchemaGenerator};
 
 #[doc(hidden)]
 pub use self::creation::Creation;
 pub use self::definition::{Definition, Operation};
-pub use self::error::TableError;
 pub use self::model::{builtin_model, program_level, validate_model};
 #[doc(hidden)]
 pub use self::pair_list::PairList;
@@ -83,7 +82,7 @@ pub fn schema(generator: &mut SchemaGenerator) -> Schema {
 }
 
 fn run(params: &Params) -> Result<Run, ParamError> {
-    let invalid = |error: TableError| {
+    let invalid = |error: ConfigError| {
         let name = error.at.first().map_or("ops", String::as_str);
         params.bad(name, &format!("valid: {error}"))
     };

@@ -44,7 +44,7 @@ pub fn bound(workload: &str) -> Option<(&'static str, Value)> {
     match workload {
         "set" | "g-set" | "broadcast" | "crdt-set" | "crdt-counter" | "register" | "append"
         | "counter" | "shop" | "kafka" => Some(("settle", 0.into())),
-        "queue" => Some(("patience", 2.into())),
+        "queue" => Some(("drain-timeout", 2.into())),
         custom::NAME => Some(("settle", "0s".into())),
         _ => None,
     }
@@ -58,7 +58,9 @@ pub fn given_bound(
 ) -> Option<(&'static str, Duration)> {
     let (name, _) = repetition(workload, params).and(bound(workload))?;
     let time = match params.get(name)? {
-        Value::Int(seconds) if name == "patience" => Duration::from_secs(seconds.unsigned_abs()),
+        Value::Int(seconds) if name == "drain-timeout" => {
+            Duration::from_secs(seconds.unsigned_abs())
+        }
         Value::Int(millis) => Duration::from_millis(millis.unsigned_abs()),
         text => parse_duration(text.str()?).ok()?,
     };
@@ -176,7 +178,7 @@ mod tests {
     fn every_bound_is_known() {
         for workload in WORKLOADS {
             let mut names = workload.params.iter().map(|param| param.name);
-            let own = names.find(|name| matches!(*name, "settle" | "patience"));
+            let own = names.find(|name| matches!(*name, "settle" | "drain-timeout"));
             assert_eq!(bound(workload.name).map(|(name, _)| name), own, "{}", workload.name);
         }
     }

@@ -5,7 +5,6 @@
 //! To add one, write a module with a constant of type [`Workload`] and list it here; the tests
 //! below check that it follows the rules.
 
-mod aliases;
 pub mod append;
 pub mod bank;
 pub mod batch;
@@ -54,7 +53,6 @@ pub mod watch;
 mod write_once;
 pub mod write_skew;
 
-pub use aliases::standard_name;
 use danso_vocab::Workload;
 pub use mix::mix_without;
 pub use optional::{is_optional, promises_final_reads, stored_params};

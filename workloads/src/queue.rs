@@ -93,8 +93,7 @@ const PARAMS: &[ParamSpec] = &[
         default: || true.into(),
     },
     ParamSpec {
-        // Users know it as `drain-timeout`: see `aliases.rs`.
-        name: "patience",
+        name: "drain-timeout",
         about: "seconds after which an undelivered message counts as stuck. Without it, the \
                 drains are repeated until `expect.deadline`",
         default: || 8.into(),
@@ -270,7 +269,7 @@ impl QueueClosing {
     fn new(params: &Params, info: WorkerInfo) -> Result<QueueClosing, ParamError> {
         let workers = u64::from(info.workers.max(1));
         let mine = |p: &u64| p % workers == u64::from(info.worker);
-        let timeout = params.duration_in("patience", Duration::from_secs(1), 0..=3_600)?;
+        let timeout = params.duration_in("drain-timeout", Duration::from_secs(1), 0..=3_600)?;
         let max_drains = timeout.as_millis() / DRAIN_INTERVAL.as_millis();
         Ok(QueueClosing {
             partitions: (0..partitions(params)?).filter(mine).collect(),
@@ -407,7 +406,7 @@ mod tests {
         let asked = closing(&params(&eight), 1);
         let want = ["drain 1", "wait", "drain 1", "dead-letters 1", "drain 7", "dead-letters 7"];
         assert_eq!(asked, want);
-        let impatient = [eight[0].clone(), ("patience", 1.into())];
+        let impatient = [eight[0].clone(), ("drain-timeout", 1.into())];
         let asked = closing(&params(&impatient), u32::MAX);
         assert_eq!(asked.iter().filter(|a| *a == "drain 1").count(), 5);
         assert_eq!(asked.last().map(String::as_str), Some("dead-letters 7"));
@@ -436,6 +435,6 @@ mod tests {
             let refused = QueueGenerator::new(&params(&[(name, value.clone())]), info(0));
             assert!(refused.is_err(), "{name} = {value}");
         }
-        assert!(QueueClosing::new(&params(&[("patience", (-1).into())]), info(0)).is_err());
+        assert!(QueueClosing::new(&params(&[("drain-timeout", (-1).into())]), info(0)).is_err());
     }
 }

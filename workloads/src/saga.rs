@@ -16,13 +16,14 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use danso_checkers::saga::SagaTable;
+use danso_config::ConfigError;
 use danso_vocab::{
     Call, Generator, OpSpec, Outcome, ParamError, ParamSpec, Params, Rng, Step, Value, WorkerInfo,
     Workload,
 };
 
 use self::closing::{Closing, Sagas};
-use crate::custom::{TableError, ValueGenerator, ValueSpec};
+use crate::custom::{ValueGenerator, ValueSpec};
 
 /// The name of the workload.
 pub const NAME: &str = "saga";
@@ -106,7 +107,7 @@ static WORKLOADS: [Workload; 4] = [
 ///
 /// # Errors
 /// If the table is invalid.
-pub fn workload(params: &BTreeMap<String, Value>) -> Result<&'static Workload, TableError> {
+pub fn workload(params: &BTreeMap<String, Value>) -> Result<&'static Workload, ConfigError> {
     let settings = Settings::parse(params)?;
     let reads_state = !settings.table.state_services().is_empty();
     Ok(&WORKLOADS[2 * usize::from(settings.asks_outcome) + usize::from(reads_state)])
@@ -116,7 +117,7 @@ pub fn workload(params: &BTreeMap<String, Value>) -> Result<&'static Workload, T
 ///
 /// # Errors
 /// If the table is invalid.
-pub fn service_reads(params: &BTreeMap<String, Value>) -> Result<Vec<Call>, TableError> {
+pub fn service_reads(params: &BTreeMap<String, Value>) -> Result<Vec<Call>, ConfigError> {
     let settings = Settings::parse(params)?;
     Ok([settings.effects(), settings.states()].concat())
 }
@@ -129,9 +130,9 @@ struct Settings {
 }
 
 impl Settings {
-    fn parse(params: &BTreeMap<String, Value>) -> Result<Settings, TableError> {
+    fn parse(params: &BTreeMap<String, Value>) -> Result<Settings, ConfigError> {
         let table = SagaTable::parse(params)
-            .map_err(|error| TableError { at: error.path, why: error.why })?;
+            .map_err(|error| ConfigError::new(error.why).within(&error.path))?;
         let start = table.start().map(|spec| ValueSpec::parse(spec, "start")).transpose();
         let start = start.map_err(|error| error.at("start"))?;
         Ok(Settings { start, asks_outcome: table.asks_outcome(), table })

@@ -14,6 +14,7 @@ mod hunt;
 mod list;
 mod maelstrom;
 mod man;
+mod migrate;
 mod new;
 mod node;
 mod plan;
@@ -113,6 +114,7 @@ fn execute(command: Command) -> anyhow::Result<Exit> {
         Command::Shrink(args) => shrink::shrink(&args),
         Command::Plan(args) => plan::plan(&args),
         Command::List(args) => list::list(&args),
+        Command::Migrate(args) => migrate::migrate(&args),
         Command::Schema => schema::schema(),
         Command::Doctor(args) => doctor::doctor(&args),
         Command::Bench(args) => bench::bench(&args),

@@ -68,8 +68,8 @@ pub mod workloads {
         UsedKeys, WORKLOADS, append, bank, batch, broadcast, cache, closing, counter, crdt_counter,
         crdt_set, custom, echo, files, find, g_set, generators, is_optional, kafka, late, leader,
         lease, ledger, lock, long_fork, mix_without, phantom, promises_final_reads, queue,
-        register, saga, saga_orders, set, shop, standard_name, stored_params, txn_list_append,
-        txn_rw_register, unique_ids, watch, write_skew,
+        register, saga, saga_orders, set, shop, stored_params, txn_list_append, txn_rw_register,
+        unique_ids, watch, write_skew,
     };
 }
 

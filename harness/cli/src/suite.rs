@@ -2,6 +2,7 @@
 
 mod cases;
 mod file;
+pub(crate) mod former_names;
 mod hunts;
 mod matrix;
 pub(crate) mod merge;

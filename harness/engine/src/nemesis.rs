@@ -148,30 +148,14 @@ impl Nemesis {
         self.args
     }
 
-    /// Its argument with this name or alias, or that of timing.
+    /// Its argument with this name, or that of timing.
     pub fn arg(&self, name: &str) -> Option<&'static Arg> {
-        self.args.iter().chain(timing::ARGS).find(|arg| arg.names().any(|known| known == name))
-    }
-
-    /// These arguments with aliases replaced by names: as users should see them, and as `needs`,
-    /// `impairs` and `read` get them.
-    pub fn current_names(&self, args: &BTreeMap<String, Value>) -> BTreeMap<String, Value> {
-        arg::rename(self.args, args, |arg| arg.name)
+        self.args.iter().chain(timing::ARGS).find(|arg| arg.name == name)
     }
 
     /// Whether the platform of a target injects it. danso itself runs the user's commands.
     pub(crate) fn needs_platform(&self, args: &BTreeMap<String, Value>) -> bool {
         self.needs(args).iter().any(|need| *need != Need::Actions)
-    }
-
-    /// These arguments as plans and histories store them, and as platforms get them.
-    fn stored_names(&self, args: &BTreeMap<String, Value>) -> BTreeMap<String, Value> {
-        arg::rename(self.args, args, Arg::stored_name)
-    }
-
-    /// The arguments of a planned fault, by their current names.
-    fn planned_args(&self, fault: &Fault) -> BTreeMap<String, Value> {
-        self.current_names(&fault.all_args())
     }
 
     /// Whether a correct system is expected to tolerate the fault, and almost any traffic is
@@ -188,12 +172,12 @@ impl Nemesis {
     /// What it needs from machine, network and target with these arguments, either requested or
     /// drawn.
     pub fn needs(&self, args: &BTreeMap<String, Value>) -> Vec<Need> {
-        (self.needs)(Args(&self.current_names(args)))
+        (self.needs)(Args(args))
     }
 
     /// What it removes from the quorum while it is active.
     pub fn impairs(&self, fault: &Fault) -> Impairs {
-        (self.impairs)(Args(&self.planned_args(fault)))
+        (self.impairs)(Args(&fault.all_args()))
     }
 
     /// Makes all random choices.
@@ -229,14 +213,13 @@ impl Nemesis {
         context: &DrawContext<'_>,
         rng: &mut Rng,
     ) -> Result<Fault, String> {
-        let args = self.current_names(args);
-        let mut choices = Choices::planning(&args, context, rng)?;
+        let mut choices = Choices::planning(args, context, rng)?;
         if let Some(default) = self.nodes {
             choices.select(default)?;
         }
         drop((self.read)(&mut choices)?);
         let (nodes, args) = choices.finish();
-        Ok(Fault::new(self.kind, nodes, Value::Map(self.stored_names(&args))))
+        Ok(Fault::new(self.kind, nodes, Value::Map(args)))
     }
 
     /// Injects the fault into `nodes`, to which the fault's own `nodes` was resolved.
@@ -250,7 +233,7 @@ impl Nemesis {
         nodes: Vec<NodeId>,
     ) -> Result<Active, String> {
         let inject = {
-            let (args, members) = (self.planned_args(fault), cluster.nodes());
+            let (args, members) = (fault.all_args(), cluster.nodes());
             // Nothing is drawn: the plan has all arguments.
             let mut rng = Rng::new(0);
             (self.read)(&mut Choices::planned(&args, &members, &nodes, &mut rng))?
@@ -270,9 +253,9 @@ impl Nemesis {
         members: &[NodeId],
         lasts: Duration,
     ) -> Result<Active, String> {
-        let args = self.planned_args(fault);
+        let args = fault.all_args();
         let (links, policy) = self.links(&args, &nodes, members)?;
-        let (kind, args) = (self.kind.to_owned(), self.stored_names(&args));
+        let kind = self.kind.to_owned();
         let fault = PlatformFault { kind, args, nodes: nodes.clone(), links, policy, lasts };
         let ActiveFault { detail, heal } = platform.inject(fault).await?;
         Ok(Active::new(nodes, detail, async move {
@@ -407,8 +390,6 @@ pub fn available(
     context: &DrawContext<'_>,
 ) -> Result<(), DrawError> {
     let kind = nemesis.kind();
-    let given_once = arg::check_given_once(nemesis.args, args);
-    given_once.map_err(|message| DrawError::InvalidArg { kind, message })?;
     let is_at_request = call::is_at_request(Args(args));
     if nemesis.message().is_some() && !is_at_request {
         return Err(DrawError::InvalidArg { kind, message: message::NO_REQUEST.to_owned() });
@@ -430,7 +411,7 @@ pub fn available(
         return Err(DrawError::TooFewNodes { kind });
     }
     let supported = match capabilities.platform.as_ref().filter(|_| nemesis.needs_platform(args)) {
-        Some(platform) => platform.can(kind, &nemesis.stored_names(args)),
+        Some(platform) => platform.can(kind, args),
         None => needs.into_iter().try_for_each(|need| capabilities.have(need)),
     };
     supported.map_err(|cause| DrawError::Unavailable { kind, cause })

@@ -10,7 +10,7 @@ use danso_record::{Anomaly, Evidence, Finding, inert};
 use danso_vocab::codec::mark::MarkKind;
 use danso_vocab::words::{counted, joined, seconds};
 use danso_vocab::{Plan, Verdict};
-use danso_workloads::{custom, late, standard_name};
+use danso_workloads::{custom, late};
 
 use crate::alternation::Alternation;
 use crate::case::Case;
@@ -182,9 +182,9 @@ fn name_bound(plan: &Plan, findings: &mut [Finding]) {
     let (name, params) = (&plan.workload.name, &plan.workload.params);
     let Some((bound, time)) = late::given_bound(name, params) else { return };
     let Some(value) = params.get(bound) else { return };
-    let (table, key) = (table_of(name).unwrap_or("params"), standard_name(name, bound));
+    let table = table_of(name).unwrap_or("params");
     let millis = time.as_millis();
-    let words = format!("the test limits the wait to {millis} ms with {table}.{key} = {value}");
+    let words = format!("the test limits the wait to {millis} ms with {table}.{bound} = {value}");
     lacking(findings).for_each(|finding| annotate(finding, &words));
 }
 

@@ -9,6 +9,8 @@ use danso_workloads::{custom, late};
 use serde::Deserialize;
 use serde_json::{Map, Value as Json, json};
 
+use crate::names;
+
 /// The last version of the rules. Only its runs have observed what format 2 began with.
 const LAST_RULES: u64 = 5;
 
@@ -68,9 +70,9 @@ pub fn plan(bytes: &[u8]) -> Result<Plan, ReadError> {
     }
 }
 
-fn from_format_1(mut stored: Map<String, Json>) -> Result<Plan, ReadError> {
-    let options = stored.get_mut("target").and_then(|target| target.get_mut("params"));
-    let Some(Json::Object(options)) = options else {
+fn from_format_1(mut stored: Json) -> Result<Plan, ReadError> {
+    names::rename_in_plan(&mut stored);
+    let Some(Json::Object(options)) = stored.pointer_mut("/target/params") else {
         return Err(ReadError::whole("missing field `target.params`".to_owned()));
     };
     let (version, rules) = take_rules(options).map_err(ReadError::whole)?;
@@ -84,9 +86,8 @@ fn from_format_1(mut stored: Map<String, Json>) -> Result<Plan, ReadError> {
         ("observations", observations(version)),
     ];
     for (name, value) in fields.into_iter().filter(|(_, value)| !value.is_null()) {
-        stored.insert(name.to_owned(), value);
+        stored[name] = value;
     }
-    let mut stored = Json::Object(stored);
     if let Some(Json::Object(client)) = stored.pointer_mut("/load/resilience") {
         rename(client, "most_ns", "max_ns");
     }

@@ -36,36 +36,28 @@ pub enum Nodes {
 }
 
 impl Nodes {
-    /// The choices resolved only at injection: their word in test files, their word in stored files,
-    /// which the first release defined, and their description.
-    const ROLES: [(Nodes, &str, &str, &str); 5] = [
-        (Nodes::Primaries, "primaries", "primaries", "the current leaders"),
-        (Nodes::Follower, "follower", "follower", "one node that does not lead"),
-        (Nodes::Followers, "followers", "followers", "all nodes that do not lead"),
-        (Nodes::Winner, "last-leader", "winner", "the last leader"),
-        (Nodes::Speaker, "log-source", "speaker", "the node that printed the line"),
+    /// The choices resolved only at injection, each with its word and its description.
+    const ROLES: [(Nodes, &str, &str); 5] = [
+        (Nodes::Primaries, "primaries", "the current leaders"),
+        (Nodes::Follower, "follower", "one node that does not lead"),
+        (Nodes::Followers, "followers", "all nodes that do not lead"),
+        (Nodes::Winner, "last-leader", "the last leader"),
+        (Nodes::Speaker, "log-source", "the node that printed the line"),
     ];
 
-    /// The role that a word of a test file or a stored file stands for.
+    /// The role that a word stands for.
     pub fn from_word(word: &str) -> Option<Nodes> {
-        let mut roles = Nodes::ROLES.iter();
-        roles.find(|(_, new, stored, _)| [*new, *stored].contains(&word)).map(|role| role.0.clone())
+        Nodes::ROLES.iter().find(|(_, own, _)| *own == word).map(|(role, ..)| role.clone())
     }
 
-    /// The former name of [`Nodes::from_word`].
-    #[deprecated(note = "renamed to `from_word`")]
-    pub fn of_word(word: &str) -> Option<Nodes> {
-        Nodes::from_word(word)
-    }
-
-    /// The words for test files that [`Nodes::from_word`] accepts.
+    /// The words that [`Nodes::from_word`] accepts.
     pub fn words() -> impl Iterator<Item = &'static str> {
-        Nodes::ROLES.iter().map(|(_, word, _, _)| *word)
+        Nodes::ROLES.iter().map(|(_, word, _)| *word)
     }
 
-    /// The word of a role in stored files; `None` if the nodes are known.
+    /// The word of a role; `None` if the nodes are known.
     pub fn word(&self) -> Option<&'static str> {
-        Nodes::ROLES.iter().find(|(role, ..)| role == self).map(|(_, _, stored, _)| *stored)
+        Nodes::ROLES.iter().find(|(role, ..)| role == self).map(|(_, word, _)| *word)
     }
 }
 
@@ -76,7 +68,7 @@ impl fmt::Display for Nodes {
             return out.write_str(&names.join(","));
         }
         let role = Nodes::ROLES.iter().find(|(role, ..)| role == self);
-        out.write_str(role.map_or("no node", |(_, _, _, description)| description))
+        out.write_str(role.map_or("no node", |(_, _, description)| description))
     }
 }
 

@@ -66,7 +66,6 @@ pub(crate) struct ExtraNames {
 /// `[target]` of kind `external`.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-#[schemars(transform = config::READY_TIMEOUT.alias())]
 struct ExternalConfig {
     // Parsed earlier, and listed here so that errors about misspelled names suggest it.
     #[serde(rename = "kind")]
@@ -87,7 +86,6 @@ struct ExternalConfig {
     #[schemars(extend("examples" = ["GET http://{addr}/role => json | at /role | expect leader"]))]
     primary: Option<String>,
     /// How long a node may take to become ready.
-    #[serde(alias = "patience")]
     #[schemars(extend("default" = "15s", "examples" = ["1m"]))]
     ready_timeout: Option<TimeSpan>,
     /// A shell command, or a list of them, that runs in the folder of the test file when all nodes

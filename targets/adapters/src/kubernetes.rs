@@ -47,7 +47,7 @@ use self::access::Kubectl;
 pub use self::mesh::clean;
 use self::platform::Pods;
 use self::pods::Selection;
-use crate::config::{self, READY_TIMEOUT};
+use crate::config;
 use crate::external::{self, ExtraNames};
 use crate::schema;
 use crate::template::Template;
@@ -115,7 +115,7 @@ struct KubernetesConfig {
 
 fn json_schema(generator: &mut SchemaGenerator) -> Schema {
     let inherited = schema::without((external::KIND.schema)(generator), "addresses");
-    let inherited = schema::with_default(inherited, READY_TIMEOUT.new, DEFAULT_READY_TIMEOUT);
+    let inherited = schema::with_default(inherited, "ready-timeout", DEFAULT_READY_TIMEOUT);
     schema::merge(inherited, KubernetesConfig::json_schema(generator))
 }
 
@@ -140,9 +140,7 @@ fn build(settings: &Settings, nodes: Option<u16>) -> Result<DeclaredTarget, Conf
         return Err(ConfigError::new(why).at("port").at("client"));
     }
     others.insert("addresses".to_owned(), addresses.into());
-    if !others.contains_key(READY_TIMEOUT.old) {
-        others.entry(READY_TIMEOUT.new.to_owned()).or_insert_with(|| DEFAULT_READY_TIMEOUT.into());
-    }
+    others.entry("ready-timeout".to_owned()).or_insert_with(|| DEFAULT_READY_TIMEOUT.into());
     let KubernetesConfig { container, volume, .. } = table;
     let pods = Arc::new(Pods::new(access, selection, count, container, volume, forwards));
     let named = pods.clone();

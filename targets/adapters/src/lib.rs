@@ -63,7 +63,7 @@ use danso_engine::target::template;
 use danso_vocab::Value;
 use schemars::{Schema, SchemaGenerator};
 
-pub use self::config::{ConfigError, other_spelling};
+pub use self::config::ConfigError;
 pub use self::kubernetes::clean as clean_cluster;
 pub use self::maelstrom::availability;
 pub use self::ssh::{clean as clean_hosts, disconnect as disconnect_hosts};

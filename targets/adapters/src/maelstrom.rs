@@ -61,16 +61,8 @@ pub(crate) const KIND: TargetKind = TargetKind {
 };
 
 /// The settings it has in addition to those of kind `process`.
-const KEYS: &[&str] = &[
-    "topology",
-    "first-id",
-    "first",
-    "names",
-    "definite-errors",
-    "definite",
-    "availability",
-    "workload",
-];
+const KEYS: &[&str] =
+    &["topology", "first-id", "names", "definite-errors", "availability", "workload"];
 /// How long a node may take until it serves: it may take 10 s to respond to `init`, and the same
 /// again for its topology.
 const MIN_READY_TIMEOUT: Duration = Duration::from_secs(25);
@@ -78,8 +70,6 @@ const MIN_READY_TIMEOUT: Duration = Duration::from_secs(25);
 /// The keys of `[target]` in addition to those of kind `process`.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-#[schemars(transform = config::FIRST_ID.alias())]
-#[schemars(transform = config::DEFINITE_ERRORS.alias())]
 struct MaelstromConfig {
     /// The workload, by Maelstrom's name. It comes from the plan.
     #[schemars(skip)]
@@ -89,7 +79,6 @@ struct MaelstromConfig {
     #[schemars(extend("default" = "grid", "examples" = ["tree4"]))]
     topology: topology::Topology,
     /// The number in the name of the first node: 1, or 0 as in Maelstrom.
-    #[serde(alias = "first")]
     #[schemars(extend("default" = 1, "examples" = [0]))]
     first_id: Option<u16>,
     /// The names of the nodes in messages, instead of `n` and a number.
@@ -103,7 +92,7 @@ struct MaelstromConfig {
     _availability: Option<IgnoredAny>,
     /// Your own error codes, from 1000, that mean that an operation did not and will not take
     /// effect.
-    #[serde(default, alias = "definite")]
+    #[serde(default)]
     #[schemars(with = "Vec<i64>")]
     #[schemars(extend("examples" = [[1000]]))]
     definite_errors: BTreeSet<i64>,
@@ -121,7 +110,7 @@ enum Availability {
 fn json_schema(generator: &mut SchemaGenerator) -> Schema {
     let timeout = format!("{}s", MIN_READY_TIMEOUT.as_secs());
     let inherited = (process::KIND.schema)(generator);
-    let inherited = schema::with_default(inherited, config::READY_TIMEOUT.new, &timeout);
+    let inherited = schema::with_default(inherited, "ready-timeout", &timeout);
     schema::merge(inherited, MaelstromConfig::json_schema(generator))
 }
 
@@ -136,26 +125,23 @@ fn build(settings: &Settings, nodes: Option<u16>) -> Result<DeclaredTarget, Conf
     let format = format::find(&table.workload).map_err(|e| ConfigError::new(e).at("workload"))?;
     if let Some(code) = table.definite_errors.iter().find(|code| **code < errors::FIRST_USER_CODE) {
         let why = format!("the meaning of {code} is fixed; codes of your own begin with 1000");
-        return Err(ConfigError::new(why)
-            .at(config::DEFINITE_ERRORS.spelling(settings))
-            .in_target());
+        return Err(ConfigError::new(why).at("definite-errors").in_target());
     }
     let of = |why: String, at: &str| ConfigError::new(why).at(at).in_target();
     if let Some(given) = settings.get("availability") {
         availability(given).map_err(|error| error.at("availability").in_target())?;
     }
     let named = table.names.as_ref().map(Vec::len);
-    let first_id = config::FIRST_ID.spelling(settings);
     let naming = match (table.first_id, table.names) {
         (Some(_), Some(_)) => {
             return Err(of(
-                format!("{first_id} and names exclude each other: leave one out"),
-                first_id,
+                "first-id and names exclude each other: leave one out".into(),
+                "first-id",
             ));
         }
         (Some(first @ 2..), None) => {
             let why = format!("the first node is n{first}: expected 1, or 0 as in Maelstrom");
-            return Err(of(why, first_id));
+            return Err(of(why, "first-id"));
         }
         (first, None) => Naming::Numbered(first.unwrap_or(1)),
         (None, Some(names)) => Naming::from_names(names).map_err(|why| of(why, "names"))?,
@@ -188,7 +174,7 @@ fn warnings(settings: &Settings, format: MessageFormat) -> Vec<String> {
         "topology" if format != MessageFormat::Broadcast => {
             Some("only the workload `broadcast` has a topology".to_owned())
         }
-        "ready-timeout" | "patience" if is_short(value) => {
+        "ready-timeout" if is_short(value) => {
             Some(format!("a Maelstrom node always has at least {MIN_READY_TIMEOUT:?} to start"))
         }
         _ => None,

@@ -55,10 +55,10 @@ impl NodeArgs {
         all
     }
 
-    /// The options of a node of `target`, including its bug, by their stored names.
-    pub(crate) fn options(&self, target: &str) -> Result<BTreeMap<String, Value>, String> {
+    /// Its options, including its bug.
+    pub(crate) fn options(&self) -> BTreeMap<String, Value> {
         let bug = self.bug.iter().map(|bug| ("bug".to_owned(), bug.as_str().into()));
-        crate::aliases::resolve(target, &self.options.iter().cloned().chain(bug).collect())
+        self.options.iter().cloned().chain(bug).collect()
     }
 }
 
@@ -96,7 +96,7 @@ pub(crate) fn parse<A: Parser>(target: &str, args: Vec<String>) -> Result<A, cla
 fn options_and_bugs(spec: &TargetSpec) -> String {
     let mut help = "Values of --option, with their defaults:\n".to_owned();
     for option in spec.options.iter().filter(|option| option.name != "bug") {
-        let (name, default) = (spec.standard_name(option.name), (option.default)());
+        let (name, default) = (option.name, (option.default)());
         let _ = writeln!(help, "  {name}={default}\n      {}", option.about);
     }
     help.push_str("\nValues of --bug:\n");
@@ -166,8 +166,8 @@ mod tests {
         let args: NodeArgs = parse("saga", split(&line)).unwrap();
         assert_eq!((args.id, args.seed, args.all()), (NodeId(2), 8, NodeId::all(2)));
         assert_eq!(args.peers(), [(NodeId(1), "127.0.0.1:1".parse().unwrap())].into());
-        let options = Value::Map(args.options("saga").unwrap()).to_string();
-        assert_eq!(options, "{bug: lost-event, fsync: false, patience-ms: 5}");
+        let options = Value::Map(args.options()).to_string();
+        assert_eq!(options, "{bug: lost-event, fsync: false, step-timeout-ms: 5}");
     }
 
     #[test]

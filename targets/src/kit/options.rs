@@ -103,9 +103,7 @@ pub(crate) const FSYNC: ParamSpec = ParamSpec {
 };
 
 /// These options, with each `NAME-ms` that has a unit as a number of milliseconds.
-pub(crate) fn in_millis(
-    given: &BTreeMap<String, Value>,
-) -> Result<BTreeMap<String, Value>, String> {
+pub fn in_millis(given: &BTreeMap<String, Value>) -> Result<BTreeMap<String, Value>, String> {
     let mut options = given.clone();
     for (name, value) in options.iter_mut().filter(|(name, _)| name.ends_with("-ms")) {
         let Some(text) = value.str() else { continue };

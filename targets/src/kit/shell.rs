@@ -36,7 +36,7 @@ fn open<N: Node + Send + 'static>(
     args: &NodeArgs,
     clocks: Clocks,
 ) -> Result<(Box<dyn Encoded>, Journal), NodeError> {
-    let options = args.options(N::NAME).map_err(NodeError::Usage)?;
+    let options = args.options();
     let settings = N::settings(&options).map_err(NodeError::Usage)?;
     let (journal, records) =
         Journal::open(&args.data, N::fsync(&settings)).map_err(|e| e.to_string())?;

@@ -27,8 +27,14 @@ const LISTEN_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The options with the time after which nodes act on another one's silence; each target has one of
 /// them at most.
-const FAILURE_TIMEOUTS: [&str; 5] =
-    ["election-timeout-max-ms", "dead-ms", "suspect-ms", "patience-ms", "vote-timeout-ms"];
+const FAILURE_TIMEOUTS: [&str; 6] = [
+    "election-timeout-max-ms",
+    "dead-ms",
+    "suspect-ms",
+    "round-timeout-ms",
+    "step-timeout-ms",
+    "vote-timeout-ms",
+];
 
 /// The parts that are specific to a target.
 pub(crate) trait Recipe: Send + Sync + 'static {

@@ -50,7 +50,7 @@ pub(crate) const OPTIONS: &[ParamSpec] = &[
     options::BUG,
     options::FSYNC,
     ParamSpec {
-        name: "patience-ms",
+        name: "round-timeout-ms",
         about: "how long a node waits for a proposal or for votes; longer in later rounds",
         default: || 200.into(),
     },
@@ -79,7 +79,7 @@ impl Settings {
         let settings = Settings {
             bug: options.bug(&PLANTED_BUGS)?,
             fsync: options.flag("fsync")?,
-            round_timeout: options.ms("patience-ms", 1, 60_000)?,
+            round_timeout: options.ms("round-timeout-ms", 1, 60_000)?,
             repeat: options.ms("repeat-ms", 1, 60_000)?,
         };
         Ok((settings, options))

@@ -99,7 +99,7 @@ pub(super) const OPTIONS: &[ParamSpec] = &[
     },
     ParamSpec { name: "retry-max-ms", about: "maximum of this time", default: || 800.into() },
     ParamSpec {
-        name: "patience-ms",
+        name: "step-timeout-ms",
         about: "time without a response to a step after which its saga is aborted",
         default: || 1_500.into(),
     },
@@ -157,7 +157,7 @@ impl Settings {
             credit: options.int("credit", 0, 1 << 40)? as i64,
             retry: options.ms("retry-ms", 1, 60_000)?,
             retry_max: options.ms("retry-max-ms", 1, 60_000)?,
-            step_timeout: options.ms("patience-ms", 1, 60_000)?,
+            step_timeout: options.ms("step-timeout-ms", 1, 60_000)?,
             breaker_failures: options.int("breaker-failures", 1, 1_000_000)?,
             breaker: options.ms("breaker-ms", 1, 60_000)?,
             max_open: options.int("max-open", 1, 1_000_000)? as usize,

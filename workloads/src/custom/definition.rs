@@ -13,7 +13,6 @@ use super::config::{CreatesConfig, KeysConfig, OperationConfig, WorkloadConfig};
 use super::creation::Creation;
 use super::documents;
 use super::earlier::{Reference, Source};
-use super::error::TableError;
 use super::keys::Keys;
 use super::pair_list::PairList;
 use super::values::{NO_FIRST_VALUE, ValueSpec};
@@ -64,7 +63,7 @@ impl Definition {
     ///
     /// # Errors
     /// The first mistake.
-    pub fn parse(table: &BTreeMap<String, Value>) -> Result<Definition, TableError> {
+    pub fn parse(table: &BTreeMap<String, Value>) -> Result<Definition, ConfigError> {
         let mut config: WorkloadConfig = danso_config::parse(&Value::Map(table.clone()))?;
         let params = Params::stored(table.clone());
         let ops = operations(&config.ops).map_err(|error| error.at("ops"))?;

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use danso_checkers::linearizable::ANOMALIES;
 use danso_checkers::{AnyChecker, CHECKERS, CheckerSpec};
+use danso_config::ConfigError;
 use danso_vocab::suggest::no_such;
 use danso_vocab::{
     Call, Checker, Event, Finding, History, Limits, Outcome, Params, Process, Rng, Time,
@@ -12,7 +13,6 @@ use danso_vocab::{
 
 use super::config::WorkloadConfig;
 use super::definition::{Definition, Operation};
-use super::error::TableError;
 use super::keys::Keys;
 use crate::WORKLOADS;
 
@@ -88,7 +88,7 @@ impl Checker for NotStarted {
 ///
 /// # Errors
 /// If there is no such model, a parameter is invalid, or the model lacks an operation.
-pub fn validate_model(definition: &Definition, params: &Params) -> Result<(), TableError> {
+pub fn validate_model(definition: &Definition, params: &Params) -> Result<(), ConfigError> {
     let config: WorkloadConfig = danso_config::parse(&Value::Map(params.all().clone()))?;
     let name = match &config.model.0 {
         _ if definition.is_serial() || definition.compares_replicas() => return Ok(()),
@@ -98,21 +98,21 @@ pub fn validate_model(definition: &Definition, params: &Params) -> Result<(), Ta
         Value::Nil => {
             let why = "without a model, the only parameter is consistency = \"eventual\": write \
                        that, or add a model";
-            return Err(TableError::new(why).at("params"));
+            return Err(ConfigError::new(why).at("params"));
         }
         Value::Map(_) => {
             let why = "only built-in models have parameters; your own is checked for linearizability, \
                        unless its consistency is `eventual` or `last-write`";
-            return Err(TableError::new(why).at("params"));
+            return Err(ConfigError::new(why).at("params"));
         }
         _ => return Err(params.bad("model", "a name, a Python file or a command").into()),
     };
     let (spec, given) = builtin_model(params).ok_or_else(|| {
         let known: Vec<_> =
             CHECKERS.iter().map(|spec| spec.name).chain([danso_checkers::pairs::NAME]).collect();
-        TableError::new(no_such("model", name, &known)).at("model")
+        ConfigError::new(no_such("model", name, &known)).at("model")
     })?;
-    let checker = spec.checker(&given).map_err(|error| TableError::from(error).at("params"))?;
+    let checker = spec.checker(&given).map_err(|error| ConfigError::from(error).at("params"))?;
     // With a consistency level, the checker of the object is hidden within that of the level.
     let plain = spec.checker(&BTreeMap::new()).ok().filter(|_| checker.object().is_none());
     let checker = plain.filter(|plain| plain.object().is_some()).unwrap_or(checker);
@@ -125,7 +125,7 @@ pub fn validate_model(definition: &Definition, params: &Params) -> Result<(), Ta
                 spec.name,
                 description(spec)
             );
-            return Err(TableError::new(why).at(&op.name).at("ops"));
+            return Err(ConfigError::new(why).at(&op.name).at("ops"));
         }
     }
     Ok(())

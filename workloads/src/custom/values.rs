@@ -15,7 +15,6 @@ use danso_vocab::{Rng, Value, WorkerInfo};
 
 pub(super) use self::schema::Notation;
 use super::earlier::{EarlierCall, EarlierCalls, Reference, Source};
-use super::error::TableError;
 
 /// The denominator of probabilities.
 const MILLION: u64 = 1_000_000;
@@ -56,12 +55,9 @@ impl ValueSpec {
     ///
     /// # Errors
     /// The first mistake, with its path in `given`.
-    pub fn parse(given: &Value, op: &str) -> Result<ValueSpec, TableError> {
+    pub fn parse(given: &Value, op: &str) -> Result<ValueSpec, ConfigError> {
         let spec = parse::value(given, op, &[op])?;
-        let at = |reference: &Reference, why: &str| TableError {
-            at: reference.at.clone(),
-            why: why.to_owned(),
-        };
+        let at = |reference: &Reference, why: &str| ConfigError::new(why).within(&reference.at);
         if let Some(from) = spec.references.iter().find(|reference| reference.is_result) {
             return Err(at(from, "`from` works only in [workload.ops]: remove it"));
         }

@@ -13,6 +13,7 @@ use crate::commands::doctor::DoctorArgs;
 use crate::commands::hunt::{self, HuntArgs};
 use crate::commands::list::{self, ListArgs};
 use crate::commands::maelstrom::MaelstromArgs;
+use crate::commands::migrate::{self, MigrateArgs};
 use crate::commands::new::{Language, Template};
 use crate::commands::plan::PlanArgs;
 use crate::commands::replay::{self, ReplayArgs};
@@ -41,7 +42,7 @@ const TASKS: [(&str, &[&str]); 4] = [
     ("Test a system", &["new", "run", "hunt", "check", "suite", "maelstrom"]),
     ("Examine a result", &["report", "serve", "replay", "shrink", "compare", "verify"]),
     ("Look things up", &["help", "list", "plan", "doctor"]),
-    ("Other", &["schema", "completions", "man", "bench", "node"]),
+    ("Other", &["migrate", "schema", "completions", "man", "bench", "node"]),
 ];
 
 /// The template of the main help, since clap has no groups of commands.
@@ -158,6 +159,9 @@ pub(crate) enum Command {
     /// List targets, workloads, faults, checkers or models, or show the details of one.
     #[command(after_help = list::EXAMPLES)]
     List(ListArgs),
+    /// Replace the former names of keys, arguments and selectors in test files and suites.
+    #[command(after_help = migrate::EXAMPLES)]
+    Migrate(MigrateArgs),
     /// Print the JSON Schema of test files, for completion in editors.
     #[command(after_help = schema::EXAMPLES)]
     Schema,

@@ -71,7 +71,6 @@ pub(crate) struct HuntArgs {
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum Guide {
     /// Change schedules that showed new coverage, and try faults at every crash point.
-    #[value(alias = "behaviour")]
     Coverage,
     /// Draw every schedule anew.
     Random,

@@ -16,6 +16,11 @@ pub(crate) fn node(target: &str, args: Vec<String>) -> anyhow::Result<Exit> {
     let Some(run) = spec.node else {
         return Err(usage(format!("{target} has no nodes of its own to run")));
     };
+    let options = args.iter().map(|arg| arg.strip_prefix("--option=").unwrap_or(arg));
+    let mut names = options.filter_map(|option| Some(option.split_once('=')?.0));
+    if let Some(former) = names.find_map(|name| danso_migrate::names::option(target, name)) {
+        return Err(usage(format!("--option: {former}")));
+    }
     ended(run(args))
 }
 

@@ -24,9 +24,6 @@ pub(crate) struct ServeArgs {
     /// The port to listen on; 0 selects a free one.
     #[arg(long, value_name = "N", default_value_t = 8428)]
     port: u16,
-    /// Accepted as for `check` and `report`. The server shows stored results and starts no program.
-    #[arg(long = "trust", hide = true)]
-    _trust: bool,
 }
 
 pub(crate) const EXAMPLES: &str = "\

@@ -8,6 +8,7 @@ use danso_runner::plan::lookup;
 use danso_runner::plan::spec::{is_test_file, no_such};
 
 use super::file::{SuiteFile, TestEntry};
+use super::former_names;
 
 /// Reads a suite file, or makes a suite of folders and targets. Also returns what the folders contain
 /// besides tests. They are searched except for the output folder `out`.
@@ -35,7 +36,9 @@ pub(super) fn read(
             entries.push(target_entry(&word)?);
             names.push(word);
         } else if is_alone {
-            return Ok((SuiteFile::open(source)?, Vec::new()));
+            let suite = SuiteFile::open(source)?;
+            former_names::reject(&word)?;
+            return Ok((suite, Vec::new()));
         } else {
             return Err(usage(format!(
                 "{word} is not a folder or a target: a suite file must be the only argument"

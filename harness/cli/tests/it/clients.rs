@@ -195,7 +195,7 @@ fn https_with_a_token_that_a_login_saves() {
     // A client that does not trust the certificate fails before the load begins.
     let other = test.replace("db.example", "other.example");
     std::fs::write(dir.path().join("t.toml"), other).unwrap();
-    let refused = with_password(dir.path(), &["run", "t.toml", "--set", "target.patience=1s"]);
+    let refused = with_password(dir.path(), &["run", "t.toml", "--set", "target.ready-timeout=1s"]);
     refused.exits(255).says("not valid for name");
 }
 
@@ -255,7 +255,7 @@ fn rabbitmq_gives_messages_up() {
         ports = [5672, 25672, 4369]
         command = ["{}", "{{name}}", "{{ip}}", "{{data}}", "{{conf}}"]
         ready = "log Server startup complete"
-        patience = "100s"
+        ready-timeout = "100s"
         [target.files]
         "rabbitmq.conf" = """
         listeners.tcp.1 = {{ip}}:{{port}}

@@ -106,16 +106,14 @@ fn mistakes_name_the_line_and_the_fix() {
 }
 
 #[test]
-fn drain_timeout_is_stored_under_its_former_name() {
+fn the_command_line_overrides_the_drain_timeout() {
     let dir = folder("params = { drain-timeout = 5 }\n[target]\nkind = 'queue'\n");
-    let former = planned(dir.path(), &["t.toml", "--set", "params.patience=3"]);
-    assert_eq!(former, planned(dir.path(), &["queue", "--set", "params.drain-timeout=3"]));
-    assert_eq!(former["params"]["patience"], 3);
-    assert_eq!(planned(dir.path(), &["t.toml"])["params"]["patience"], 5);
+    let typed = planned(dir.path(), &["t.toml", "--set", "params.drain-timeout=3"]);
+    assert_eq!(typed, planned(dir.path(), &["queue", "--set", "params.drain-timeout=3"]));
+    assert_eq!(typed["params"]["drain-timeout"], 3);
+    assert_eq!(planned(dir.path(), &["t.toml"])["params"]["drain-timeout"], 5);
     let wrong = danso(dir.path(), &["plan", "queue", "--set", "params.drain-timeout=-1"]);
     wrong.exits(254).says("--set params.drain-timeout: queue: parameter `drain-timeout` is -1");
-    let both = ["plan", "queue", "--param", "patience=1", "--param", "drain-timeout=2"];
-    danso(dir.path(), &both).exits(254).says("is the former name of `drain-timeout`");
     let list = danso(dir.path(), &["list", "workloads", "--json"]);
     assert!(list.out.contains("\"drain-timeout\"") && !list.out.contains("\"patience\""));
 }

@@ -92,7 +92,7 @@ fn every_key_of_a_process_is_passed_on() {
         kind = "process"
         ports = [7100, 7200]
         start = "by-role"
-        patience = "20s"
+        ready-timeout = "20s"
         command = ["python3", "{{dir}}/received.py", "{{addr}}", "{{data}}", "{{id}}", "{{name}}", "{{role}}",
                    "{{index}}", "{{addr:7200}}", "{{peers}}", "{{all}}", "{{nodes}}", "{{seed}}",
                    "{{node:3.addr}}", "{{back:2.ip}}", "{{others}}", "{{backs}}", "{{port}}", "${{HOME}}"]
@@ -104,7 +104,7 @@ fn every_key_of_a_process_is_passed_on() {
         teardown = ["echo teardown >> log"]
         logs = ["{{data}}/*.log"]
         [target.lists]
-        others = {{ each = "{{name}}@{{addr:7200}}", of = "others", join = ";" }}
+        others = {{ each = "{{name}}@{{addr:7200}}", nodes = "others", join = ";" }}
         backs = {{ each = "{{role}}{{index}}", role = "back", join = "+" }}
         [[target.role]]
         name = "front"
@@ -208,7 +208,7 @@ fn only_what_was_printed_since_the_last_start_counts() {
         [target]
         kind = "process"
         nodes = 1
-        patience = "5s"
+        ready-timeout = "5s"
         command = ["python3", "{dir}/received.py", "{addr}", "{data}"]
         ready = "log serving"
         [[fault]]

@@ -49,33 +49,30 @@ const MATRIX: &[&[Row]] = &[
     &[
         Row { shows: silence, ..row("corrupt", "nodes = 'n1', share = '60%'") },
         row("bandwidth", "nodes = 'n1', rate = '256kbit'"),
-        Row { shows: silence, ..row("blackhole", "nodes = 'n1', longest = 80") },
+        Row { shows: silence, ..row("blackhole", "nodes = 'n1', mtu = 80") },
         Row { shows: resets, ..row("reset", "nodes = 'n1', share = '30%'") },
         Row { shows: silence, ..row("hold", "nodes = 'n1'") },
         row("slow-close", "nodes = 'n1', by = '400ms', with = 'all'"),
     ],
     &[Row {
         network: "proxy",
-        ..row(
-            "http",
-            "nodes = 'n2', with = 'clients', share = '20%', mishap = 'delay', by = '20ms'",
-        )
+        ..row("http", "nodes = 'n2', with = 'clients', share = '20%', mode = 'delay', by = '20ms'")
     }],
     &[
         Row { shows: restart, ..row("kill", "nodes = 'n1'") },
         Row { shows: gap, ..row("pause", "nodes = 'n1'") },
         Row { shows: tomorrow, ..row("clock", "nodes = 'n1', mode = 'bump', by = '1d'") },
-        row("membership", "nodes = 'n1', change = 'leave'"),
+        row("membership", "nodes = 'n1', mode = 'leave'"),
         row("custom", "inject = 'true', heal = 'true', check = 'echo seen'"),
     ],
     &[
         Row { shows: restart, ..row("stop", "nodes = 'n1'") },
         row("restart-rolling", "nodes = ['n1', 'n2']"),
         row("crash-loop", "nodes = 'n1', period = '300ms'"),
-        Row { shows: again, ..row("kill-on-start", "nodes = 'n1', times = 2, within = '100ms'") },
-        Row { shows: again, ..row("slow-start", "nodes = 'n1', takes = '400ms'") },
+        Row { shows: again, ..row("kill-on-start", "nodes = 'n1', count = 2, within = '100ms'") },
+        Row { shows: again, ..row("slow-start", "nodes = 'n1', restart-delay = '400ms'") },
         row("cpu", "nodes = 'n1', percent = 1"),
-        row("limit-files", "nodes = 'n1', most = 5"),
+        row("limit-files", "nodes = 'n1', max = 5"),
     ],
     &[
         Row { shows: restart, ..row("power-failure", "nodes = 'n1'") },
@@ -83,7 +80,7 @@ const MATRIX: &[&[Row]] = &[
         row("disk-error", "nodes = 'n1', op = 'fsync'"),
         row("disk-full", "nodes = 'n1'"),
         row("read-only", "nodes = 'n1'"),
-        row("limit-file-size", "nodes = 'n1', most = 10"),
+        row("limit-file-size", "nodes = 'n1', max = 10"),
     ],
     &[
         Row { shows: stalled, ..row("stall", "nodes = 'n1', point = 'fsync *'") },
@@ -91,8 +88,8 @@ const MATRIX: &[&[Row]] = &[
         Row { shows: again, ..row("fail-call", "nodes = 'n1', point = 'fsync *'") },
     ],
     // Half of what a node uses may all be page cache, which it does not miss.
-    &[row("memory", "nodes = 'n1', most = 1")],
-    &[Row { target: Some("ledger"), ..row("byzantine", "act = 'equivocate'") }],
+    &[row("memory", "nodes = 'n1', max = 1")],
+    &[Row { target: Some("ledger"), ..row("byzantine", "mode = 'equivocate'") }],
     &[
         Row {
             target: Some(DECLARED),
@@ -388,12 +385,12 @@ fn what_cannot_be_had_is_refused_when_planning() {
         ),
         ("--network proxy|loss|share = '5%'", ["`proxy` cannot do `loss`", "--network switch"]),
         (
-            "--network switch|http|mishap = 'status'",
+            "--network switch|http|mode = 'status'",
             ["`switch` cannot do `HTTP faults`", "--network proxy"],
         ),
         ("--network none|partition|shape = 'one'", ["`none` cannot do `cut`", "--network switch"]),
-        ("--network auto|membership|change = 'leave'", ["no `leave`", "choose another fault"]),
-        ("--network auto|byzantine|act = 'replay'", ["no `replay`", "it has: leave, join"]),
+        ("--network auto|membership|mode = 'leave'", ["no `leave`", "choose another fault"]),
+        ("--network auto|byzantine|mode = 'replay'", ["no `replay`", "it has: leave, join"]),
         ("--network auto|partiton|shape = 'one'", ["did you mean `partition`", ":5:"]),
         ("--network auto|delay|by = '5'", ["write 30s", ":5:"]),
     ]

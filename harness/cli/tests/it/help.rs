@@ -34,27 +34,10 @@ fn topics_are_listed_by_part() {
     );
 }
 
-/// The topics of earlier versions. Never remove one: add an alias.
-const EARLIER_TOPICS: &str = "\
-    administration cassandra checking checks ci commands compose consistency consul containers \
-    couchdb crash-points etcd faults hdfs histories hunting ipfs isolation json kafka kubernetes \
-    late-effects maelstrom mariadb minio models mongodb nats patroni postgres python rabbitmq \
-    records redis replay-and-shrink reports sagas seaweedfs services settings ssh systems targets \
-    temporal test-file tested testing-your-system traces tutorial valkey-cluster \
-    watches-and-leases writing-workloads zookeeper client-classes jobs known-bugs overview \
-    placeholders races requirements rust shards storage unknown activemq anomalies bitcoin \
-    bittorrent bugs-found calls certificates clients command-line concepts disk embedded ethereum \
-    hbase installation invariants linearizability measurements spark sqlite verdicts";
-
 #[test]
-fn every_earlier_topic_shows_a_page() {
-    for topic in EARLIER_TOPICS.split(' ') {
-        let said = danso(&project(), &["help", topic]);
-        assert!(said.exits(0).out.lines().any(|line| line.starts_with("# ")), "{topic}");
-    }
+fn a_link_or_a_synonym_selects_a_page() {
     danso(&project(), &["help", "../start/concepts.md#outcomes"]).says("# Concepts");
-    danso(&project(), &["help", "checking"]).says("# Checking recorded histories");
-    danso(&project(), &["help", "commands"]).says("# The strings of a test file");
+    danso(&project(), &["help", "glossary"]).says("# Concepts");
 }
 
 #[test]

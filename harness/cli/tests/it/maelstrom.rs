@@ -212,8 +212,8 @@ fn an_invalid_test_file_is_refused() {
     };
     refused("brodcast", "", "", "did you mean `broadcast`?");
     refused("broadcast", "topology = \"ring\"", "", "ring");
-    refused("broadcast", "definite = [13]", "", "the meaning of 13 is fixed");
-    refused("broadcast", "first = 2", "", "the first node is n2");
+    refused("broadcast", "definite-errors = [13]", "", "the meaning of 13 is fixed");
+    refused("broadcast", "first-id = 2", "", "the first node is n2");
     refused("g-counter", "", "[params]\nkeys = 4", "leave it out");
     refused("broadcast", "", "[client]\nkind = \"http\"", "leave [client] out");
 }

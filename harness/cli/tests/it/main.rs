@@ -44,6 +44,7 @@ mod library;
 mod limits;
 mod live;
 mod maelstrom;
+mod migrate;
 mod mistakes;
 mod models;
 mod new;

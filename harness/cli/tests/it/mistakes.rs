@@ -15,7 +15,7 @@ env = { A = "{id}" }
 files = { x = "{peers}" }
 ready = "GET http://{addr}/health"
 primary = "run true => expect x"
-patience = "3s"
+ready-timeout = "3s"
 stop = { signal = "SIGINT", grace = "1s" }
 start = "one-by-one"
 lists = { l = { each = "{id}", join = "," } }

@@ -132,7 +132,7 @@ fn tests_that_expect_an_anomaly_or_time_their_faults_do_not_end_early() {
 #[test]
 fn a_node_that_is_not_ready_is_shown_with_its_addresses() {
     let (ran, _dir) =
-        run(&[(r#""{ip}", "{port}""#, r#""127.0.0.1", "0""#)], "--set target.patience=8s");
+        run(&[(r#""{ip}", "{port}""#, r#""127.0.0.1", "0""#)], "--set target.ready-timeout=8s");
     ran.exits(255).says("listens on 127.0.0.1:").says("pass it {ip} and {port}");
     run(&[("{dir}/bank.py", "bank.py")], "").0.exits(255).says("write {dir}/bank.py");
 }

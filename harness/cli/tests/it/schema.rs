@@ -143,19 +143,6 @@ fn the_defaults_of_the_file_are_those_that_apply() {
 }
 
 #[test]
-fn the_former_name_of_max_works() {
-    let dir = tempfile::tempdir().unwrap();
-    let plan = |keys: &str| {
-        let text = format!("seed = 1\nload.client = {{ {keys} }}\n[target]\nkind = 'raft-kv'\n");
-        std::fs::write(dir.path().join("t.toml"), text).unwrap();
-        danso(dir.path(), &["plan", "t.toml", "--json"])
-    };
-    assert_eq!(plan("most = '7s'").exits(0).out, plan("max = '7s'").exits(0).out);
-    assert_ne!(plan("most = '7s'").out, plan("").out);
-    plan("most = '7s', max = '7s'").exits(254).says("t.toml:2").says("former name");
-}
-
-#[test]
 fn the_reference_has_every_key_of_the_schema() {
     let schema = schema();
     let generated = reference::markdown(&schema);

@@ -100,7 +100,7 @@ fn secured(dir: &Path, target: &str, client: &str, tls: &str) -> Ran {
         [target]
         kind = "process"
         nodes = 1
-        patience = "60s"
+        ready-timeout = "60s"
         {target}
         [client]
         user = "app"
@@ -286,7 +286,7 @@ fn a_commit_whose_wait_for_standbys_is_cancelled_is_not_a_success() {
         nodes = 1
         user = "postgres"
         ports = [5432]
-        patience = "60s"
+        ready-timeout = "60s"
         # The server keeps warnings from clients that do not ask for them.
         command = ["sh", "-c", '''
             {} {{data}} {{ip}} {{port}} -c synchronous_standby_names=nobody -c client_min_messages=error &

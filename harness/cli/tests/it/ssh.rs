@@ -99,7 +99,7 @@ join = "true"
 equivocate = "true"
 behave = """echo '{"equivocated": 1}'"""
 [target.lists]
-echoes = { each = "{name}={addr:7501}", of = "others", join = "," }
+echoes = { each = "{name}={addr:7501}", nodes = "others", join = "," }
 [[target.role]]
 name = "first"
 nodes = 1
@@ -297,7 +297,7 @@ fn fifty_hosts_take_little_of_the_controller() {
             files = {{ "lines.py" = "@lines.py" }}
             command = ["python3", "{{conf}}/lines.py", "{{addr}}", "{{node:1.addr}}"]
             ready = "tcp {{addr}}"
-            patience = "60s"
+            ready-timeout = "60s"
             [[target.role]]
             name = "first"
             nodes = 1

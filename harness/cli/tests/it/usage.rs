@@ -156,21 +156,6 @@ fn tests_are_listed_by_system_with_their_verdict_and_what_they_check() {
 }
 
 #[test]
-fn a_setting_overrides_an_argument_under_either_name() {
-    let dir = tempfile::tempdir().unwrap();
-    for (in_file, typed) in [("times", "count"), ("count", "times")] {
-        let fault = format!("[[fault]]\nkind = 'kill-on-start'\nargs = {{ {in_file} = 2 }}\n");
-        std::fs::write(dir.path().join("t.toml"), format!("[target]\nkind = 'raft-kv'\n{fault}"))
-            .unwrap();
-        let set = format!("fault.0.args.{typed}=3");
-        let plan = danso(dir.path(), &["plan", "t.toml", "--json", "--set", &set]);
-        let plan = danso::vocab::codec::plan::read(plan.exits(0).out.as_bytes()).unwrap();
-        let kills = plan.schedule.injections[0].fault.args.get("after").unwrap();
-        assert_eq!(kills.list().unwrap().len(), 3, "{typed}");
-    }
-}
-
-#[test]
 fn the_help_groups_options_by_subject() {
     let help = |command| danso(&project(), &[command, "--help"]).out;
     let check = help("check");

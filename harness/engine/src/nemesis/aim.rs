@@ -12,7 +12,7 @@ use crate::target::need::Need;
 pub fn aim(fault: &mut Fault, role: &Nodes, otherwise: NodeId) -> bool {
     let Value::Map(args) = &mut fault.args else { return false };
     let Some(nemesis) = find(&fault.kind) else { return false };
-    let leaves = nemesis.current_names(args).get("mode").and_then(Value::str) == Some("leave");
+    let leaves = args.get("mode").and_then(Value::str) == Some("leave");
     let fixed = |need: &Need| match need {
         Need::Link(_) => true,
         Need::Hook(_) => !leaves,

@@ -1,18 +1,13 @@
 //! [`Arg`]: the declaration of an argument of a fault, or of a setting of the schedule. Lists, the
 //! schema of test files and their reference are derived from these.
 
-use std::collections::BTreeMap;
 use std::fmt;
-
-use danso_vocab::Value;
 
 /// An argument of a fault, or a setting of the schedule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Arg {
     /// Its name in test files, lists and messages.
     pub name: &'static str,
-    /// Its former names, which are still accepted. Plans and histories store the first one.
-    pub aliases: &'static [&'static str],
     /// The values that it accepts.
     pub kind: ArgKind,
     /// What applies if it is left out.
@@ -93,7 +88,7 @@ pub enum ArgDefault {
 impl Arg {
     /// An optional argument without a default.
     pub(super) const fn new(name: &'static str, kind: ArgKind, about: &'static str) -> Arg {
-        Arg { name, aliases: &[], kind, default: ArgDefault::Absent, example: "", about }
+        Arg { name, kind, default: ArgDefault::Absent, example: "", about }
     }
 
     /// Sets a fixed default.
@@ -114,21 +109,6 @@ impl Arg {
     /// Sets the example.
     pub(super) const fn example(self, example: &'static str) -> Arg {
         Arg { example, ..self }
-    }
-
-    /// Sets the former names, the oldest first.
-    pub(super) const fn aliases(self, aliases: &'static [&'static str]) -> Arg {
-        Arg { aliases, ..self }
-    }
-
-    /// Its name and its aliases.
-    pub fn names(&self) -> impl Iterator<Item = &'static str> + Clone {
-        [self.name].into_iter().chain(self.aliases.iter().copied())
-    }
-
-    /// Its name in stored files, which keep the words of the first release.
-    pub(super) fn stored_name(&self) -> &'static str {
-        self.aliases.first().unwrap_or(&self.name)
     }
 
     /// Its meaning, its words or an example, and its default, in one line.
@@ -185,33 +165,3 @@ impl fmt::Display for ArgKind {
 
 /// The greatest integer of a test file.
 pub(super) const MAX_INTEGER: u64 = i64::MAX as u64;
-
-/// `values` in which each of the `declared` arguments has the name that `name` chooses.
-pub(super) fn rename(
-    declared: &[Arg],
-    values: &BTreeMap<String, Value>,
-    name: fn(&Arg) -> &'static str,
-) -> BTreeMap<String, Value> {
-    let renamed = |(given, value): (&String, &Value)| {
-        let arg = declared.iter().find(|arg| arg.names().any(|known| known == given));
-        (arg.map_or(given.as_str(), |arg| name(arg)).to_owned(), value.clone())
-    };
-    values.iter().map(renamed).collect()
-}
-
-/// Rejects an argument that `values` has under two of its names.
-pub(super) fn check_given_once(
-    declared: &[Arg],
-    values: &BTreeMap<String, Value>,
-) -> Result<(), String> {
-    for arg in declared {
-        let mut given = arg.names().filter(|name| values.contains_key(*name));
-        if let (Some(one), Some(other)) = (given.next(), given.next()) {
-            let name = arg.name;
-            return Err(format!(
-                "`{one}` and `{other}` are two names of one argument; give only `{name}`"
-            ));
-        }
-    }
-    Ok(())
-}

@@ -32,7 +32,6 @@ pub(super) static BYZANTINE: Nemesis = Nemesis {
         &[
             NODES.computed("the last nodes: fewer than a third, at least one"),
             Arg::new("mode", ArgKind::Word(&MODES), "what the nodes do")
-                .aliases(&["act"])
                 .computed("random")
                 .example(r#""equivocate""#),
         ],

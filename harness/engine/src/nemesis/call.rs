@@ -229,7 +229,7 @@ impl Nemesis {
     ) -> Result<Active, String> {
         let (source, pid) = (hit.node, cluster.processes.pid(hit.node));
         let (inject, hit) = {
-            let (args, members) = (self.planned_args(fault), cluster.nodes());
+            let (args, members) = (super::planned_args(fault), cluster.nodes());
             // Nothing is drawn: the plan has all arguments.
             let mut rng = danso_vocab::Rng::new(0);
             let mut choices = Choices::planned(&args, &members, &nodes, &mut rng);
@@ -247,7 +247,7 @@ impl Nemesis {
             return Ok(active);
         }
         let is_affected = nodes.contains(&source);
-        let stops = self.kind == fault_kind::STOP || fault.args.get("how") == Some(&"stop".into());
+        let stops = self.kind == fault_kind::STOP || fault.args.get("mode") == Some(&"stop".into());
         let kills_later = ["crash-loop", "kill-on-start", "restart-rolling"].contains(&self.kind);
         if !is_affected || !(stops || kills_later) {
             let active = inject(cluster.clone(), nodes).await?;

@@ -55,7 +55,6 @@ pub(super) static CUSTOM: Nemesis = Nemesis {
                 .computed("the NAME of [faults.NAME], or custom")
                 .example(r#""failover""#),
             Arg::new("timeout", ArgKind::Duration, "how long each command may take")
-                .aliases(&["patience"])
                 .default(r#""10s""#)
                 .example(r#""30s""#),
         ],
@@ -131,7 +130,7 @@ pub(crate) fn undo_entries(fault: &Fault, cluster: &Cluster) -> Vec<(String, Val
 pub fn heal_leftover(detail: &Value) -> Result<(String, String), String> {
     let arg = |name: &str| detail.get("args")?.get(name)?.str();
     let heal = arg("heal").ok_or("the log names no command that heals it")?;
-    let timeout = arg("timeout").or(arg("patience")).and_then(|text| parse_duration(text).ok());
+    let timeout = arg("timeout").and_then(|text| parse_duration(text).ok());
     let nodes = detail.get("nodes").and_then(Value::list).unwrap_or_default();
     let nodes: Vec<_> = nodes.iter().filter_map(Value::str).collect();
     // The logs of earlier versions have neither `external` nor `dir`.

@@ -32,7 +32,6 @@ pub(super) static FILES: Nemesis = Nemesis {
                 ArgKind::Integer { min: 0, max: MAX_INTEGER },
                 "the limit of open file descriptors",
             )
-            .aliases(&["most"])
             .computed("as many as the main process has open")
             .example("32"),
         ],
@@ -49,7 +48,6 @@ pub(super) static FILE_SIZE: Nemesis = Nemesis {
         &[
             NODES,
             Arg::new("max", ArgKind::Integer { min: 0, max: MAX_INTEGER }, "the limit in bytes")
-                .aliases(&["most"])
                 .default("1048576")
                 .example("4096"),
         ],

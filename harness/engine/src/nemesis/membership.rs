@@ -27,7 +27,7 @@ pub(super) static MEMBERSHIP: Nemesis = Nemesis {
     ..Nemesis::new(
         fault_kind::MEMBERSHIP,
         "removes nodes from the cluster and adds them again, or replaces them with empty ones",
-        &[NODES, Arg::new("mode", ArgKind::Word(&MODES), "leave: the node joins again when the fault heals; replace: it joins with an empty disk").aliases(&["change"]).computed("random").example(r#""leave""#)],
+        &[NODES, Arg::new("mode", ArgKind::Word(&MODES), "leave: the node joins again when the fault heals; replace: it joins with an empty disk").computed("random").example(r#""leave""#)],
         |args| {
             let drawn = MODES[args.rng.below(2) as usize];
             let replace = args.word("mode", &MODES, |_| drawn)? == "replace";

@@ -158,7 +158,6 @@ pub(super) static CORRUPT: Nemesis = Nemesis {
                 ArgKind::Boolean,
                 "recompute checksums, so that applications receive the corrupt data",
             )
-            .aliases(&["believably"])
             .default("false")
             .example("true"),
         ],
@@ -219,7 +218,6 @@ pub(super) static BLACKHOLE: Nemesis = Nemesis {
                 ArgKind::Integer { min: 68, max: 65_535 },
                 "the longest IP packet that passes, in bytes",
             )
-            .aliases(&["longest"])
             .computed("random, 100 to 400")
             .example("576"),
         ],
@@ -281,7 +279,6 @@ pub(super) static HTTP: Nemesis = Nemesis {
             DIRECTION,
             Arg { about: "the share of the responses to affect", ..share("random, 10% to 50%") },
             Arg::new("mode", ArgKind::Word(HTTP_MODES), "how responses are changed")
-                .aliases(&["mishap"])
                 .computed("random")
                 .example(r#""status""#),
             Arg::new(

@@ -57,7 +57,6 @@ pub(super) static MEMORY: Nemesis = Nemesis {
         &[
             NODES,
             Arg::new("max", ArgKind::Integer { min: 1, max: 1 << 40 }, "the limit in MiB")
-                .aliases(&["most"])
                 .computed("half of what the node uses")
                 .example("64"),
         ],

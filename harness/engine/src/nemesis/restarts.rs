@@ -31,11 +31,9 @@ pub(super) static ROLLING: Nemesis = Nemesis {
         &[
             Arg { default: ArgDefault::Value(r#""all""#), ..NODES },
             Arg::new("mode", ArgKind::Word(MODES), "how nodes are ended (SIGTERM or SIGKILL)")
-                .aliases(&["how"])
                 .default(r#""stop""#)
                 .example(r#""kill""#),
             Arg::new("interval", ArgKind::Duration, "the pause after a node is ready again")
-                .aliases(&["rest"])
                 .default(r#""100ms""#)
                 .example(r#""1s""#),
         ],
@@ -81,7 +79,6 @@ pub(super) static ON_START: Nemesis = Nemesis::new(
             ArgKind::Integer { min: 1, max: 100 },
             "how often they are started and killed",
         )
-        .aliases(&["times"])
         .computed("random, 1 to 4")
         .example("3"),
         Arg::new("within", ArgKind::Duration, "the longest time from a start to its kill")
@@ -108,7 +105,6 @@ pub(super) static SLOW: Nemesis = Nemesis::new(
     &[
         NODES,
         Arg::new("restart-delay", ArgKind::Duration, "the time until the program is started")
-            .aliases(&["takes"])
             .computed("random, 1s to 5s")
             .example(r#""3s""#),
     ],

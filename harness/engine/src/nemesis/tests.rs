@@ -59,8 +59,7 @@ fn kinds_are_unique_kebab_case_words() {
 #[test]
 fn no_argument_is_also_one_of_the_timing() {
     for nemesis in NEMESES {
-        let timing =
-            |arg: &&Arg| timing::ARGS.iter().any(|t| arg.names().any(|name| name == t.name));
+        let timing = |arg: &&Arg| timing::ARGS.iter().any(|t| arg.name == t.name);
         assert_eq!(nemesis.args().iter().find(timing), None, "{}", nemesis.kind());
     }
 }
@@ -73,7 +72,7 @@ fn planned_arguments_read_back() {
         let given = if nemesis.kind == "custom" { &command[..] } else { &[] };
         for seed in 0..50 {
             let fault = plan(nemesis.kind, given, 5, seed).unwrap();
-            let (args, members) = (&nemesis.planned_args(&fault), NodeId::all(5));
+            let (args, members) = (&planned_args(&fault), NodeId::all(5));
             let hit = match &fault.nodes {
                 Nodes::These(nodes) => nodes.clone(),
                 _ => vec![NodeId(1)],

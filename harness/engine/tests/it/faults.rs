@@ -216,7 +216,7 @@ fn what_faults_do_to_nodes_is_noted_in_its_order() {
     let mut crash = args("n3", "300ms", "900ms");
     crash.push(("period", "200ms".into()));
     let mut slow = args("n1", "100ms", "1200ms");
-    slow.push(("takes", "300ms".into()));
+    slow.push(("restart-delay", "300ms".into()));
     let faults = vec![
         ("slow-start", slow),
         ("pause", args("n2", "0ms", "1400ms")),
@@ -258,7 +258,7 @@ fn a_follower_is_the_one_behind_the_leader() {
 #[test]
 fn a_fault_can_wait_for_a_line_of_log() {
     let args = vec![
-        ("nodes", "speaker".into()),
+        ("nodes", "log-source".into()),
         ("on", "now".into()),
         ("for", "200ms".into()),
         ("at", ["0s"].into()),
@@ -434,7 +434,7 @@ fn a_custom_fault_is_the_users_own_commands() {
     let mut fault = args("true");
     fault[3].1 = format!("touch {flag}; sleep 60").into();
     // This also limits `heal`, which must succeed on a busy machine.
-    fault.push(("patience", "3s".into()));
+    fault.push(("timeout", "3s".into()));
     let (facts, history, ..) = go(Case { faults: vec![("custom", fault)], ..Case::default() });
     facts.unwrap();
     let failed = notes(&history, note::FAULT_FAILED);

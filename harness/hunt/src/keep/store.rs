@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Context;
+use danso_migrate::corpus::{is_numbered_schedule, numbered_schedule};
 use danso_runner::common::error::usage;
 use danso_runner::common::files::{children, write_whole};
 use danso_vocab::codec::{self, FORMAT};
@@ -52,7 +53,7 @@ struct StoredCombination {
 
 #[derive(Serialize, Deserialize)]
 struct StoredSchedule {
-    /// The hash in the name of its file. Released versions named that by the run.
+    /// The hash in the name of its file.
     hash: Option<String>,
     /// The number of its run.
     #[serde(rename = "lifetime")]
@@ -73,11 +74,11 @@ pub(crate) struct CorpusStore {
     pub(crate) left_out: Vec<String>,
 }
 
-/// Whether a file has a name that this module gives: a prefix, and this many digits.
-fn is_named(path: &Path, prefix: &str, (digits, radix): (usize, u32)) -> bool {
+/// Whether a file has a name that this module gives: a prefix, and a hash.
+fn is_named(path: &Path, prefix: &str) -> bool {
     let id =
         path.file_name().and_then(|it| it.to_str()?.strip_prefix(prefix)?.strip_suffix(".json"));
-    id.is_some_and(|id| id.len() == digits && id.chars().all(|it| it.is_digit(radix)))
+    id.is_some_and(|id| id.len() == 16 && id.chars().all(|it| it.is_ascii_hexdigit()))
 }
 
 impl CorpusStore {
@@ -105,7 +106,7 @@ impl CorpusStore {
         let (indexes, others): (Vec<_>, Vec<_>) = children(&store.folder)
             .map_err(unusable)?
             .into_iter()
-            .partition(|it| it.ends_with(LATEST) || is_named(it, INDEX, (16, 16)));
+            .partition(|it| it.ends_with(LATEST) || is_named(it, INDEX));
         let (mut corpus, mut read) = (Corpus::default(), BTreeSet::new());
         for index in &indexes {
             corpus.merge(store.read(index, &mut read)?);
@@ -115,9 +116,10 @@ impl CorpusStore {
         // A hunt that is still running writes its files again.
         let needed: BTreeSet<_> =
             corpus.kept.iter().map(|it| store.plan(it.hash)).chain(store.own.clone()).collect();
-        let schedules = others
-            .iter()
-            .filter(|it| is_named(it, SCHEDULE, (16, 16)) || is_named(it, "", (6, 10)));
+        let schedules = others.iter().filter(|it| {
+            is_named(it, SCHEDULE)
+                || it.file_name().and_then(|it| it.to_str()).is_some_and(is_numbered_schedule)
+        });
         for file in indexes.iter().chain(schedules).filter(|it| !needed.contains(*it)) {
             std::fs::remove_file(file).with_context(|| file.display().to_string())?;
         }
@@ -154,7 +156,7 @@ impl CorpusStore {
                     u64::from_str_radix(hash, 16)
                         .map_err(|e| wrong(index, format!("hash: {e}")))?,
                 ),
-                None => self.folder.join(format!("{:06}.json", schedule.run)),
+                None => self.folder.join(numbered_schedule(schedule.run)),
             };
             if !read.insert(path.clone()) {
                 continue;

@@ -22,11 +22,8 @@ fn file(path: &str) -> Option<&'static str> {
     SOURCE.get()?(path)
 }
 
-/// Former and other names of topics, each with the topic that it selects.
+/// Other names of topics, each with the topic that it selects.
 const ALIASES: &[(&str, &str)] = &[
-    ("checking", "histories"),
-    ("commands", "syntax"),
-    ("converge", "eventual-consistency"),
     ("convergence", "eventual-consistency"),
     ("crdt", "replicas"),
     ("eventual", "eventual-consistency"),
@@ -35,7 +32,6 @@ const ALIASES: &[(&str, &str)] = &[
     ("placeholders", "syntax"),
     ("requirements", "platforms"),
     ("shards", "suites"),
-    ("track-record", "measurements"),
     ("workload", "writing-workloads"),
     ("workloads", "writing-workloads"),
 ];

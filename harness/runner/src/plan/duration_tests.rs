@@ -9,7 +9,7 @@ use super::spec::Spec;
 use super::{planner, schema};
 
 const NAMES: &str = "ms secs seconds time timeout deadline delay interval period ttl wait grace \
-                     patience settle recovery staleness tolerance skew lease backoff";
+                     settle recovery staleness tolerance skew lease backoff";
 const WORDS: &str = "ms ns seconds milliseconds microseconds nanoseconds";
 const BEGINNINGS: [&str; 4] = ["how long", "time ", "the time ", "the duration"];
 

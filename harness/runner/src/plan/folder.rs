@@ -36,7 +36,7 @@ pub struct FolderContents {
     /// What is not a test.
     pub skipped: Vec<SkippedPath>,
     /// The canonical paths of the files that tests extend.
-    bases: BTreeSet<PathBuf>,
+    pub bases: BTreeSet<PathBuf>,
 }
 
 impl FolderContents {

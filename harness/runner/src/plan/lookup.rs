@@ -5,11 +5,12 @@ use std::path::Path;
 use std::sync::Arc;
 
 use danso_adapters::bundled;
+use danso_config::ConfigError;
 use danso_engine::target::parts::TargetParts;
 use danso_targets::{TARGETS, TargetSpec};
 use danso_vocab::suggest::no_such;
 use danso_vocab::{Plan, Value};
-use danso_workloads::custom::{self, Definition, TableError};
+use danso_workloads::custom::{self, Definition};
 use danso_workloads::{WORKLOADS, saga};
 
 use super::embedded::{self, UnpackError};
@@ -48,7 +49,7 @@ pub enum LookupError {
     InvalidOptions(String),
     /// A mistake in the table that describes a workload.
     #[error(transparent)]
-    Table(#[from] TableError),
+    Table(#[from] ConfigError),
     /// The files of a bundled test cannot be written.
     #[error(transparent)]
     Unpack(#[from] UnpackError),

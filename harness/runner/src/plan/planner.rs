@@ -18,7 +18,7 @@ use danso_engine::target::parts::TargetParts;
 use danso_vocab::plan::{Expect, LoadPlan, TargetPlan, WorkloadPlan};
 use danso_vocab::stored::{ChosenSettings, Observation, RequestedFaults, Rules};
 use danso_vocab::{NodeId, ParamError, Params, Plan, Rng, Value, Workload};
-use danso_workloads::{WORKLOADS, standard_name};
+use danso_workloads::WORKLOADS;
 
 use crate::plan::lookup::{self, LookupError};
 use crate::plan::spec::{ErrorSubject, Exclusion, Spec, no_such};
@@ -102,13 +102,10 @@ fn blame_param(spec: &Spec, workload: &Workload, error: &ParamError) -> anyhow::
             )
         }
         ParamError::NoSuch { name, .. } => {
-            let known = workload.params.iter().map(|p| standard_name(workload.name, p.name));
+            let known = workload.params.iter().map(|p| p.name);
             (name.as_str(), no_such("parameter", name, &known.collect::<Vec<_>>()))
         }
-        ParamError::Bad { name, got, want } => {
-            let (name, got, want) = (spec.given_name(workload, name), got.clone(), want.clone());
-            (name, ParamError::Bad { name: name.to_owned(), got, want }.to_string())
-        }
+        ParamError::Bad { name, .. } => (name.as_str(), error.to_string()),
     };
     spec.blame_params(ConfigError::new(format!("{}: {why}", workload.name)).at(name))
 }
@@ -153,7 +150,6 @@ fn draw_filled(spec: &Spec, own: &Overrides, seed: u64) -> anyhow::Result<Plan> 
         params = custom::resolve_model(spec, params)?;
     }
     let (workload, clients) = (workload.spec, custom::clients(spec)?);
-    spec.store_names(workload, &mut params)?;
     let given = params;
     let params =
         Params::complete(workload.params, &given).map_err(|e| blame_param(spec, workload, &e))?;

@@ -1,4 +1,5 @@
-//! Writes the smallest test file that draws a given plan.
+//! Writes a small test file that draws a given plan. It states every argument of its faults, so any
+//! seed draws the same schedule.
 //!
 //! Nothing is taken on trust: whatever is written is drawn again, and compared with the plan.
 
@@ -13,7 +14,6 @@ use anyhow::Context;
 use danso_engine::nemesis;
 use danso_judge::plan::table_of;
 use danso_programs::model_program;
-use danso_record::fault_kind;
 use danso_vocab::plan::{Expect, Resilience};
 use danso_vocab::stored::{IdleTime, InspectionRequest, Promise, Rules};
 use danso_vocab::{Fault, Injection, Nodes, Plan, Start, Value, Verdict};
@@ -23,8 +23,8 @@ use crate::common::toml;
 use crate::plan::planner;
 use crate::plan::spec::Spec;
 
-/// More faults than this keep their default arguments, since each removal draws all faults again.
-const MAX_TRIMMED_FAULTS: usize = 40;
+/// With how many other seeds a file must draw the same schedule.
+const OTHER_SEEDS: u64 = 4;
 
 /// The content of a test file, by table; faults one by one.
 #[derive(Clone, Default)]
@@ -83,11 +83,11 @@ fn smallest(plan: &Plan, base: Option<&base::Base>, path: &Path) -> anyhow::Resu
         let candidates = candidate_args(injection);
         let kind = injection.fault.kind.to_string();
         let so_far = file.faults.len();
-        // Random choices depend on their position in the file.
         let fits = |args: &BTreeMap<String, Value>| {
             let mut more = file.clone();
             more.faults.push((kind.clone(), args.clone()));
-            let drawn = round_trip.drawn(&more).ok().map(|drawn| drawn.schedule.injections);
+            let drawn =
+                round_trip.drawn(&more, plan.seed).ok().map(|drawn| drawn.schedule.injections);
             drawn.is_some_and(|all| {
                 all.len() == so_far + 1 && all.last().is_some_and(|last| same(last, injection))
             })
@@ -100,30 +100,14 @@ fn smallest(plan: &Plan, base: Option<&base::Base>, path: &Path) -> anyhow::Resu
         file.faults.push((kind, args));
     }
     round_trip.draws(&file)?;
+    round_trip.draws_with_other_seeds(&file)?;
     if base.is_some() {
         round_trip.leave_out_inherited(&mut file);
     }
-    round_trip.leave_out(&mut file, &[], |file| &mut file.params);
-    round_trip.leave_out(&mut file, &[], |file| &mut file.load);
-    for i in 0..if file.faults.len() <= MAX_TRIMMED_FAULTS { file.faults.len() } else { 0 } {
-        let kept = kept_args(&plan.schedule.injections[i], plan);
-        round_trip.leave_out(&mut file, kept, |file| &mut file.faults[i].1);
-    }
+    round_trip.leave_out(&mut file, |file| &mut file.params);
+    round_trip.leave_out(&mut file, |file| &mut file.load);
     round_trip.leave_out_entry(&mut file, &|file| &mut file.target, &["options".to_owned()], 1);
     Ok(file)
-}
-
-/// The arguments of a fault that are written even if they could be left out. Its duration is worth
-/// reading. The seed may draw its nodes and the name of an action by chance, and another seed would not.
-fn kept_args(injection: &Injection, plan: &Plan) -> &'static [&'static str] {
-    match &injection.fault.nodes {
-        Nodes::These(nodes)
-            if !nodes.is_empty() && nodes.len() < usize::from(plan.target.nodes()) =>
-        {
-            &["for", "name", "nodes"]
-        }
-        _ => &["for", "name"],
-    }
 }
 
 /// Draws plans from the text to write.
@@ -134,18 +118,17 @@ struct RoundTrip<'a> {
 }
 
 impl RoundTrip<'_> {
-    fn drawn(&self, file: &TestFile) -> anyhow::Result<Plan> {
+    fn drawn(&self, file: &TestFile, seed: u64) -> anyhow::Result<Plan> {
         let shown = || self.path.display().to_string();
         std::fs::write(&self.path, text(file)).with_context(shown)?;
-        let drawn =
-            Spec::from_file(&self.path).and_then(|spec| planner::draw(&spec, self.plan.seed));
+        let drawn = Spec::from_file(&self.path).and_then(|spec| planner::draw(&spec, seed));
         std::fs::remove_file(&self.path).with_context(shown)?;
         drawn
     }
 
     /// Fails unless this draws the plan.
     fn draws(&self, file: &TestFile) -> anyhow::Result<()> {
-        let (drawn, plan) = (self.drawn(file)?, self.plan);
+        let (drawn, plan) = (self.drawn(file, self.plan.seed)?, self.plan);
         let differs = [
             ("the target", drawn.target != plan.target),
             ("the checks", drawn.inspection != plan.inspection),
@@ -163,15 +146,25 @@ impl RoundTrip<'_> {
         }
     }
 
-    /// Removes settings that equal the defaults, apart from those in `kept`.
+    /// Fails if this leaves a part of a fault to the seed.
+    fn draws_with_other_seeds(&self, file: &TestFile) -> anyhow::Result<()> {
+        for step in 1..=OTHER_SEEDS {
+            let drawn = self.drawn(file, self.plan.seed.wrapping_add(step))?;
+            anyhow::ensure!(
+                same_schedule(&drawn, self.plan),
+                "the schedule of a test file would depend on its seed"
+            );
+        }
+        Ok(())
+    }
+
+    /// Removes settings that equal the defaults.
     fn leave_out(
         &self,
         file: &mut TestFile,
-        kept: &[&str],
         table: impl Fn(&mut TestFile) -> &mut BTreeMap<String, Value>,
     ) {
-        let is_optional = |name: &&String| !kept.contains(&name.as_str());
-        let names: Vec<String> = table(file).keys().filter(is_optional).cloned().collect();
+        let names: Vec<String> = table(file).keys().cloned().collect();
         for name in names {
             self.leave_out_entry(file, &table, &[name], 0);
         }
@@ -239,10 +232,7 @@ fn without_faults(plan: &Plan) -> TestFile {
         let some = map.iter().filter(|(_, value)| !value.is_nil());
         some.map(|(name, value)| (name.clone(), value.clone())).collect()
     };
-    let standard =
-        |name: &str| danso_workloads::standard_name(&plan.workload.name, name).to_owned();
-    let params = given(&plan.workload.params).into_iter();
-    file.params = params.map(|(name, value)| (standard(&name), value)).collect();
+    file.params = given(&plan.workload.params);
     let load = &plan.load;
     let mut put = |name: &str, value: Value| file.load.insert(name.to_owned(), value);
     put("processes", Value::Int(i64::from(load.workers())));
@@ -322,7 +312,7 @@ fn resilience(client: &Resilience) -> Value {
     Value::Map(map)
 }
 
-/// Arguments that may draw this injection, the simplest first.
+/// Arguments that may draw this injection without a random choice, the simplest first.
 fn candidate_args(injection: &Injection) -> Vec<BTreeMap<String, Value>> {
     let mut timing: BTreeMap<_, _> = BTreeMap::from([("for".to_owned(), time(injection.lasts))]);
     let at = match &injection.start {
@@ -354,30 +344,32 @@ fn candidate_args(injection: &Injection) -> Vec<BTreeMap<String, Value>> {
         trigger.add_to_request(&mut all);
         all
     };
-    let mut candidates = vec![with(&drawn, true, nodes), with(&drawn, false, Value::Nil)];
-    if let Some(cut) = cut {
-        let mut links = drawn;
-        links.insert("shape".to_owned(), "links".into());
-        links.insert("links".to_owned(), cut);
-        candidates.push(with(&links, false, Value::Nil));
-    }
-    candidates
+    let Some(cut) = cut else {
+        return vec![with(&drawn, true, nodes), with(&drawn, false, Value::Nil)];
+    };
+    let shaped = |shape: &str, more: Option<(&str, Value)>| {
+        let mut args = drawn.clone();
+        args.insert("shape".to_owned(), shape.into());
+        args.extend(more.map(|(name, value)| (name.to_owned(), value)));
+        args
+    };
+    // Most shapes of partitions draw their sides. A bridge between two nodes has no choice.
+    let is_small_bridge = drawn.get("shape") == Some(&"bridge".into())
+        && cut.list().is_some_and(|links| links.len() == 2);
+    let around = [
+        shaped(if is_small_bridge { "bridge" } else { "one" }, None),
+        shaped("one-way", Some(("direction", "in".into()))),
+        shaped("one-way", Some(("direction", "out".into()))),
+    ];
+    let around = around.iter().map(|args| with(args, true, nodes.clone()));
+    around.chain([with(&shaped("links", Some(("links", cut))), false, Value::Nil)]).collect()
 }
 
-/// The arguments of a fault by their current names. The seed of a fault of disks is left out where it
-/// decides nothing, or only the jitter of delays.
+/// The arguments of a fault as a test file states them.
 fn written_args(fault: &Fault) -> BTreeMap<String, Value> {
     let mut args = fault.args.map().cloned().unwrap_or_default();
-    if let Some(nemesis) = nemesis::find(&fault.kind) {
-        args = nemesis.current_names(&args);
-    }
-    let text = |name| fault.args.get(name).and_then(Value::str);
-    let keeps_by_chance = text("keep") != Some("0%")
-        || matches!(text("subset"), Some("prefix" | "suffix" | "one-lost"));
+    // Plans store these, but a test cannot choose them, and they decide nothing.
     let needless: &[&str] = match &*fault.kind {
-        fault_kind::POWER_FAILURE if !keeps_by_chance => &["seed"],
-        "disk-slow" if text("share") == Some("100%") => &["seed"],
-        // Plans store these, but they are always the same.
         "disk-full" | "read-only" => &["seed", "op", "share"],
         "reset" => &["correlation"],
         _ => &[],

@@ -343,7 +343,7 @@ mod tests {
         assert!(refused("\"seed\"", "\"sede\"").contains("unknown field `sede`"));
         assert!(refused("\"format\": 2", "\"format\": 3").contains("format 3"));
         assert!(refused("fsync log", "sing log").contains("injection 1: point"));
-        assert!(refused("\"speaker\"", "\"whoever\"").contains("whoever"));
+        assert!(refused("\"log-source\"", "\"whoever\"").contains("whoever"));
         assert!(refused("\"n1\"", "\"one\"").contains("invalid node `one`"));
     }
 }

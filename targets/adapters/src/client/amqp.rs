@@ -76,8 +76,6 @@ const DEAD_LETTER_IDLE_TIMEOUT: Duration = Duration::from_secs(1);
 /// `[client]` of kind `amqp`.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-#[schemars(transform = config::RESPONSE_TIMEOUT.alias())]
-#[schemars(transform = config::DRAIN_IDLE_TIMEOUT.alias())]
 struct AmqpConfig {
     /// The port to connect to, usually 5671 with TLS. The default is the first port of each node.
     #[schemars(extend("examples" = [5672]))]
@@ -97,12 +95,10 @@ struct AmqpConfig {
     #[schemars(extend("default" = "/", "examples" = ["test"]))]
     vhost: Option<String>,
     /// How long a client waits for a response. An operation without one is `info`.
-    #[serde(alias = "patience")]
     #[schemars(extend("default" = "2s", "examples" = ["5s"]))]
     response_timeout: Option<TimeSpan>,
     /// How long a queue must stay empty before it counts as drained. It must be longer than the
     /// server takes to detect a broken connection, about five seconds.
-    #[serde(alias = "quiet")]
     #[schemars(extend("default" = "8s", "examples" = ["15s"]))]
     drain_idle_timeout: Option<TimeSpan>,
     /// The arguments of the queues that danso declares.

@@ -78,7 +78,6 @@ const OWN_STREAM_KEYS: [&str; 6] =
 /// `[client]` of kind `nats`.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-#[schemars(transform = config::RESPONSE_TIMEOUT.alias())]
 struct NatsConfig {
     /// The port to connect to. The default is the first port of each node.
     #[schemars(extend("examples" = [4222]))]
@@ -99,7 +98,6 @@ struct NatsConfig {
     #[schemars(extend("default" = "2s", "examples" = ["5s"]))]
     ack_wait: Option<TimeSpan>,
     /// How long a client waits for a response. An operation without one is `info`.
-    #[serde(alias = "patience")]
     #[schemars(extend("default" = "2s", "examples" = ["5s"]))]
     response_timeout: Option<TimeSpan>,
     /// `confirmed` waits until the server confirms each acknowledgement; `sent` does not.

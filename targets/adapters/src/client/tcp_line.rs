@@ -46,7 +46,6 @@ const DEFAULT_MAX_RESPONSE: u64 = 1 << 20;
 /// `[client]` of kind `tcp-line`.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-#[schemars(transform = config::LINE_ENDING.alias())]
 struct TcpLineConfig {
     /// The port to connect to. The default is the first port of each node.
     #[schemars(extend("examples" = [8080]))]
@@ -55,7 +54,6 @@ struct TcpLineConfig {
     #[schemars(extend("default" = DEFAULT_MAX_RESPONSE, "examples" = [65536]))]
     max_response: Option<u64>,
     /// The characters that end each line that is sent.
-    #[serde(alias = "end")]
     #[schemars(extend("default" = "\n", "examples" = ["\r\n"]))]
     line_ending: Option<String>,
     /// The line for each operation of the workload, by its name.

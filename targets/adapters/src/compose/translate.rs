@@ -182,10 +182,6 @@ impl Context<'_> {
         table.retain(|key, _| {
             !COMMON_FIRST.contains(&key.as_str()) || !self.common.contains_key(key)
         });
-        let timeout = crate::config::READY_TIMEOUT;
-        if self.common.contains_key(timeout.old) || own.role.contains_key(timeout.old) {
-            table.remove(timeout.new);
-        }
         apply(&own.role, &mut table);
         let keeps_running = image::complete(&mut table, (service, own), self.common, self.inspect);
         to.roles.push(table);

@@ -106,10 +106,8 @@ pub(super) fn mechanism(kind: &str, args: &Args) -> Result<Mechanism, Unavailabl
             if args.get("correlation").is_some_and(|share| !is_zero(share)) {
                 return not("correlation", "NetworkChaos would affect fewer packets than `share`");
             }
-            if is("believably", true) {
-                // Plans store this argument under its former name.
-                let why = "fix-checksum = true: NetworkChaos does not adapt checksums";
-                return Err(Unavailable::new(why, "leave fix-checksum out"));
+            if is("fix-checksum", true) {
+                return not("fix-checksum", "NetworkChaos does not adapt checksums");
             }
             Ok(Mechanism::Mesh(&NETWORK))
         }
@@ -191,8 +189,8 @@ pub(super) fn specs(fault: &PlatformFault, place: &PodContext) -> Result<Vec<Jso
         }
         "memory" => {
             let limit = place.memory.ok_or_else(|| unlimited("memory", "memory"))?;
-            let most = args.get("most").and_then(Value::int).map(|mib| mib.cast_unsigned() << 20);
-            let taken = limit.saturating_sub(most.unwrap_or(limit / 2));
+            let max = args.get("max").and_then(Value::int).map(|mib| mib.cast_unsigned() << 20);
+            let taken = limit.saturating_sub(max.unwrap_or(limit / 2));
             if taken == 0 {
                 return Err(format!("max: the container is limited to {} MiB", limit >> 20));
             }

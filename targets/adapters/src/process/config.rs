@@ -7,13 +7,11 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
-use crate::config;
 use crate::setting::{Strings, Text};
 
 /// `[target]` of kind `process`.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-#[schemars(transform = config::READY_TIMEOUT.alias())]
 pub(super) struct ProcessConfig {
     // Parsed earlier, and listed here so that errors about misspelled names suggest it.
     #[serde(rename = "kind")]
@@ -61,7 +59,6 @@ pub(super) struct ProcessConfig {
     #[schemars(extend("examples" = [{ "leave": "./ctl remove {name}" }]))]
     pub(super) hooks: BTreeMap<String, String>,
     /// How long a node may take to become ready.
-    #[serde(alias = "patience")]
     #[schemars(extend("default" = "15s", "examples" = ["1m"]))]
     pub(super) ready_timeout: Option<TimeSpan>,
     /// How nodes are stopped, by faults and at the end of the run.
@@ -212,7 +209,6 @@ pub(super) struct UpgradeConfig {
 #[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 #[schemars(rename = "Role")]
-#[schemars(transform = config::READY_TIMEOUT.alias())]
 pub(super) struct RoleConfig {
     /// The name of the role, as in `{role}`, `{store:1.addr}` and `nodes = "store"` of faults. It is
     /// also a host name of these nodes.
@@ -235,7 +231,6 @@ pub(super) struct RoleConfig {
     #[schemars(extend("examples" = ["run ./is-leader {addr}"]))]
     pub(super) primary: Option<String>,
     /// How long these nodes may take to become ready.
-    #[serde(alias = "patience")]
     #[schemars(extend("examples" = ["1m"]))]
     pub(super) ready_timeout: Option<TimeSpan>,
     /// How these nodes are stopped, by faults and at the end of the run.
@@ -391,13 +386,12 @@ pub(super) enum Restart {
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 #[schemars(rename = "NodeList")]
-#[schemars(transform = config::LIST_NODES.alias())]
 pub(super) struct ListConfig {
     /// The entry of one node. Placeholders such as `{addr}` refer to that node.
     #[schemars(extend("examples" = ["{name}=http://{addr:2380}"]))]
     pub(super) each: String,
     /// Which nodes have an entry: `all`, or the `others` than the node that receives the text.
-    #[serde(default, alias = "of")]
+    #[serde(default)]
     #[schemars(extend("default" = "all", "examples" = ["others"]))]
     pub(super) nodes: ListNodes,
     /// The separator between entries.

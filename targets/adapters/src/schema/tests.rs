@@ -108,13 +108,8 @@ fn the_schema_has_every_key_that_serde_reads() {
 }
 
 #[test]
-fn former_names_are_deprecated_and_exclude_the_new_ones() {
+fn a_kind_has_its_own_defaults_and_words() {
     let definitions = definitions();
-    let process = &definitions["ProcessTarget"];
-    assert_eq!(process["properties"]["patience"]["deprecated"], true);
-    assert_eq!(process["allOf"], json!([{ "not": { "required": ["ready-timeout", "patience"] } }]));
-    let both = json!({ "kind": "process", "patience": "1s", "ready-timeout": "1s" });
-    assert!(build("ProcessTarget", both).unwrap_err().why.starts_with("duplicate field"));
     assert_eq!(definitions["KubernetesTarget"]["properties"]["ready-timeout"]["default"], "60s");
     let topologies = &definitions["MaelstromTarget"]["properties"]["topology"]["enum"];
     assert_eq!(*topologies, json!(["grid", "line", "total", "tree", "tree3", "tree4", "tree2"]));

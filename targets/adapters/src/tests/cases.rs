@@ -24,17 +24,17 @@ fn hosts(name: &str) -> Json {
 /// A value other than the default. `table` is the first part of the path, `key` the last.
 fn value(kind: &str, table: &str, key: &str) -> Option<Json> {
     Some(match (table, key) {
-        ("lists", "nodes" | "of") => json!("others"),
+        ("lists", "nodes") => json!("others"),
         ("actions", "nodes") => json!("all"),
         ("services", "ignore") => json!(["working_dir"]),
         (_, "nodes" | "port") => json!(4),
         (_, "ports") => json!([4]),
         (_, "publish") => json!([[4, 5]]),
-        (_, "first-id" | "first") => json!(0),
-        (_, "definite-errors" | "definite") => json!([1000]),
+        (_, "first-id") => json!(0),
+        (_, "definite-errors") => json!([1000]),
         (_, "reversible" | "job") => json!(true),
         (_, "private-tmp" | "when") => json!(false),
-        (_, "ready-timeout" | "patience" | "restart-delay" | "grace") => json!("77s"),
+        (_, "ready-timeout" | "restart-delay" | "grace") => json!("77s"),
         (_, "every" | "for" | "timeout") => json!("77s"),
         (_, "setup" | "teardown" | "check") => json!("exit 4"),
         (_, "ready" | "primary" | "run" | "undo") => json!("run exit 4"),

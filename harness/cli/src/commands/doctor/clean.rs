@@ -125,7 +125,9 @@ fn undo(leftover: &Leftover, elsewhere: bool, paused: bool) -> Result<String, St
         let how = if elsewhere { "see `platform`" } else { "it died with its controller" };
         return Ok(how.to_owned());
     }
-    let (how, output) = danso_engine::nemesis::heal_leftover(&leftover.detail)?;
+    let mut detail = leftover.detail.clone();
+    danso_migrate::names::rename_in_undo_entry(&leftover.kind, &mut detail);
+    let (how, output) = danso_engine::nemesis::heal_leftover(&detail)?;
     for line in output.lines() {
         say!("{line}");
     }

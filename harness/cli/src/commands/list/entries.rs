@@ -9,7 +9,7 @@ use danso_judge::RUN_CHECKS;
 use danso_runner::plan::embedded::{self, EmbeddedTest};
 use danso_targets::{TARGETS, TargetSpec};
 use danso_vocab::{Params, Verdict, Workload};
-use danso_workloads::{WORKLOADS, standard_name};
+use danso_workloads::WORKLOADS;
 use serde::Deserialize;
 
 use super::entry::{CheckerSummary, Entry, Expected, Named, Preset, Setting};
@@ -84,10 +84,7 @@ fn bundled_target(target: &TargetSpec) -> Entry {
         let table = if name.contains('.') { "" } else { "params." };
         Preset { workload, path: format!("{table}{name}"), value: value() }
     });
-    let options = target
-        .options
-        .iter()
-        .map(|option| Setting { name: target.standard_name(option.name), ..option.into() });
+    let options = target.options.iter().map(Setting::from);
     let bugs = target.bugs.iter().map(|bug| Named { name: bug.name, about: bug.about.to_owned() });
     Entry {
         expect: Some(Expected { verdict: Verdict::Valid.to_string(), anomalies: Vec::new() }),
@@ -144,7 +141,7 @@ fn workload(workload: &Workload) -> Entry {
         anomalies: checker.anomalies().to_vec(),
     });
     let settings = workload.params.iter().map(|param| {
-        let setting = Setting { name: standard_name(workload.name, param.name), ..param.into() };
+        let setting = Setting::from(param);
         match danso_workloads::late::bound(workload.name) {
             Some((bound, _)) if bound == param.name => {
                 Setting { default: danso_vocab::Value::Nil, ..setting }

@@ -15,7 +15,7 @@ nodes = 1
 kind = "process"
 command = ["python3", "{{dir}}/locks.py", "{{ip}}", "{{port}}", "{flag}"]
 ready = "tcp {{addr}}"
-patience = "60s"
+ready-timeout = "60s"
 
 [client]
 kind = "http"

@@ -97,7 +97,8 @@ fn roles_have_their_own_settings_and_lists_the_folders_of_their_nodes() {
     assert_eq!((of(1, "signal"), of(2, "signal")), ("INT\n".into(), "TERM\n".into()));
     assert_eq!(notes(&run, "leader")[0]["nodes"], json!(["n1"]));
     assert_eq!(of(1, "resolv"), "nameserver 127.0.0.1\n", "libevent rejects an empty file");
-    let slow = ["--set", "target.role.1.patience=1ms", "--set", "target.role.1.ready=log never"];
+    let slow =
+        ["--set", "target.role.1.ready-timeout=1ms", "--set", "target.role.1.ready=log never"];
     let said = danso(dir.path(), &[&["run", "t.toml"][..], &slow].concat());
     said.exits(255).says("web/n2 does not serve after 1ms");
 }

@@ -15,7 +15,7 @@ const TEST: &str = r#"
     [target]
     kind = "process"
     nodes = 2
-    patience = "60s"
+    ready-timeout = "60s"
     command = ["sh", "-ec", """
         for folder in /tmp /dev/shm /run/lock /tmp/ID-old/folder; do echo {name} >> $folder/ID-own; done
         cat /tmp/ID-old/file > {dir}/seen-{name}
@@ -163,7 +163,7 @@ fn nodes_have_their_own_temporary_files() {
     let hook = r#"
         [[fault]]
         kind = "membership"
-        args = { nodes = ["n2"], change = "leave", at = ["400ms"], for = "100ms" }"#;
+        args = { nodes = ["n2"], mode = "leave", at = ["400ms"], for = "100ms" }"#;
     isolated(hook, "", "$DANSO run t.toml --time 2s").exits(0).says("membership n2");
 }
 
@@ -266,7 +266,7 @@ fn two_postgres_servers_use_their_default_sockets() {
         nodes = 2
         user = "postgres"
         ports = [5432]
-        patience = "120s"
+        ready-timeout = "120s"
         stop = { signal = "QUIT", grace = "5s" }
         command = ["sh", "-ec", """
             PATH=$(ls -d /usr/lib/postgresql/*/bin | tail -n 1):$PATH

@@ -38,7 +38,7 @@ fn the_output_of_a_node_that_does_not_start_is_shown() {
         [target]
         kind = "process"
         nodes = 2
-        patience = "2s"
+        ready-timeout = "2s"
         command = ["sh", "-c", "seq 1000; echo no drives >&2; [ {name} = \"$ENDS\" ] || sleep 600"]
         ready = "log never"
         "#,

@@ -46,14 +46,15 @@ fn a_slow_start_counts_against_neither_the_timeout_nor_the_load() {
 #[test]
 fn after_its_ready_line_a_program_has_the_usual_timeout() {
     let (_turn, dir) = (turn(), tempfile::tempdir().unwrap());
-    let ran = run(dir.path(), "echo ready; exec sleep 1000", &["--set", "target.patience=10m"]);
+    let ran =
+        run(dir.path(), "echo ready; exec sleep 1000", &["--set", "target.ready-timeout=10m"]);
     ran.exits(2).says("× timeout)");
 }
 
 #[test]
 fn a_program_that_never_prints_a_line_is_named_as_the_cause() {
     let (_turn, dir) = (turn(), tempfile::tempdir().unwrap());
-    let ran = run(dir.path(), "exec sleep 1000", &["--set", "target.patience=3s"]);
+    let ran = run(dir.path(), "exec sleep 1000", &["--set", "target.ready-timeout=3s"]);
     ran.exits(2).says("the client's program printed nothing within 3s");
 }
 

@@ -115,12 +115,12 @@ fn what_does_not_come_up_is_one_clear_line() {
             "n1 ended before it served: FATAL: no log",
         ),
         (
-            &["target.command=['sleep', '1000']", "target.patience=1s"],
+            &["target.command=['sleep', '1000']", "target.ready-timeout=1s"],
             255,
             "n1 does not serve after 1s",
         ),
         (
-            &["target.command=['yes']", "target.ready=log serving", "target.patience=1s"],
+            &["target.command=['yes']", "target.ready=log serving", "target.ready-timeout=1s"],
             255,
             "it has not printed `serving` yet",
         ),

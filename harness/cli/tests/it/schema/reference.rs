@@ -111,14 +111,12 @@ fn anchor(title: &str) -> String {
     kept.collect::<String>().replace(' ', "-").to_lowercase()
 }
 
-/// The keys of a table: the required ones first, then the others, former names and shared keys.
+/// The keys of a table: the required ones first, then the others and shared keys.
 fn items(schema: &Json, table: &Json, title: &str, written: &mut Written<'_>) -> String {
     let required = table["required"].as_array().cloned().unwrap_or_default();
     let is_required = |name: &str| required.iter().any(|key| key == name);
     let mut keys: Vec<_> = own_keys(table).collect();
-    keys.sort_by_key(|(name, key)| {
-        (*name != "kind", !is_required(name), key["deprecated"] == true)
-    });
+    keys.sort_by_key(|(name, _)| (*name != "kind", !is_required(name)));
     let mut out = String::new();
     let mut shared: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for (name, key) in keys {
@@ -140,9 +138,6 @@ fn items(schema: &Json, table: &Json, title: &str, written: &mut Written<'_>) ->
 /// A key with its type, meaning and default, and an example unless these show it already.
 fn item(schema: &Json, name: &str, key: &Json, is_required: bool) -> String {
     let description = key["description"].as_str().unwrap();
-    if key["deprecated"] == true {
-        return format!("**`{name}`**: {description}");
-    }
     let note = if is_required { "; required" } else { "" };
     let mut item = format!("**`{name}`** ({}{note}): {description}", type_name(schema, key));
     if let Some(default) = key.get("default").filter(|_| !is_required) {

@@ -127,46 +127,9 @@ fn examples_and_defaults_of_timing_and_schedule_are_valid() {
 }
 
 #[test]
-fn an_alias_gives_the_same_fault_and_plans_store_it() {
-    let mut renamed = Vec::new();
-    for (nemesis, arg) in all_args() {
-        for alias in arg.aliases {
-            let fault = drawn(nemesis, arg.name, Some(parse(arg.example))).unwrap();
-            assert_eq!(drawn(nemesis, alias, Some(parse(arg.example))).unwrap(), fault);
-            assert_eq!(fault.args.get(arg.name), None);
-            // The plan of `kill-on-start` has the times that were drawn instead.
-            if nemesis.kind != "kill-on-start" {
-                assert_eq!(fault.args.get(alias), Some(&parse(arg.example)));
-            }
-            renamed.push(format!("{} {alias}", nemesis.kind));
-        }
-    }
-    let released = [
-        "corrupt believably",
-        "blackhole longest",
-        "http mishap",
-        "restart-rolling how",
-        "restart-rolling rest",
-        "kill-on-start times",
-        "slow-start takes",
-        "memory most",
-        "limit-files most",
-        "limit-file-size most",
-        "membership change",
-        "byzantine act",
-        "custom patience",
-    ];
-    assert_eq!(renamed, released);
-}
-
-#[test]
-fn messages_have_the_current_names() {
+fn messages_name_the_arguments() {
     let error = |entries: &[(&str, Value)]| request("limit-files", entries).unwrap_err();
-    assert_eq!(
-        error(&[("most", 5.into()), ("max", 5.into())]),
-        "limit-files: `max` and `most` are two names of one argument; give only `max`"
-    );
-    assert!(error(&[("most", "x".into())]).starts_with("limit-files: max = "));
+    assert!(error(&[("max", "x".into())]).starts_with("limit-files: max = "));
     assert!(error(&[("least", 5.into())]).contains("it has: nodes, max, for, "));
 }
 

@@ -44,7 +44,7 @@ pub(super) fn resolve(spec: &Spec, own: &Overrides) -> anyhow::Result<ResolvedTe
             workload.spec.name
         )));
     }
-    let mut options = target.stored_options(&options).map_err(about_target)?;
+    let mut options = danso_targets::in_millis(&options).map_err(about_target)?;
     let mut params = spec.params.clone();
     for (_, name, value) in target.params.iter().filter(|(of, ..)| *of == supported) {
         let (given, name) = match name.strip_prefix("options.") {

@@ -22,7 +22,7 @@ pub(super) fn scheduled(generator: &mut SchemaGenerator) -> Json {
     define(generator, COMMON, titled("Common arguments", table(about, properties(TIMING), &[])));
     let faults = NEMESES.iter().map(|nemesis| {
         let mut all = properties(nemesis.args());
-        for name in TIMING.iter().flat_map(Arg::names) {
+        for name in TIMING.iter().map(|arg| arg.name) {
             let common = json!({ "$ref": format!("#/definitions/{COMMON}/properties/{name}") });
             all.entry(name).or_insert(common);
         }
@@ -44,18 +44,12 @@ pub(super) fn chosen() -> Json {
     json!({ "anyOf": [{ "type": "string" }, { "type": "object", "additionalProperties": own }] })
 }
 
-/// The keys of these arguments, with their former names.
+/// The keys of these arguments.
 fn properties(args: &[Arg]) -> Map<String, Json> {
     let mut properties = Map::new();
     for arg in args {
         let mut schema = value(arg.kind);
         schema["examples"] = json!([toml_value(arg.example)]);
-        for alias in arg.aliases {
-            let mut former = schema.clone();
-            former["description"] = format!("The former name of `{}`.", arg.name).into();
-            former["deprecated"] = true.into();
-            properties.insert((*alias).to_owned(), former);
-        }
         let mut description = sentence(arg.about);
         match arg.default {
             ArgDefault::Value(text) => schema["default"] = toml_value(text),

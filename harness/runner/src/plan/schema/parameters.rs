@@ -4,7 +4,7 @@ use danso_adapters::{KINDS, WorkloadAlias, workload_aliases};
 use danso_targets::{TARGETS, TargetSpec};
 use danso_vocab::codec::json::AsJson;
 use danso_vocab::{ParamSpec, Value, Workload};
-use danso_workloads::{WORKLOADS, standard_name};
+use danso_workloads::WORKLOADS;
 use schemars::SchemaGenerator;
 use serde_json::{Map, Value as Json, json};
 
@@ -59,8 +59,7 @@ pub(super) fn bundled_targets(generator: &mut SchemaGenerator) -> Vec<Json> {
 
 fn bundled_target(generator: &mut SchemaGenerator, target: &TargetSpec) -> Json {
     let name = upper_camel_case(target.name);
-    let mut options =
-        with_standard_names(properties(target.options), |stored| target.standard_name(stored));
+    let mut options = properties(target.options);
     let mut keys = Map::from_iter([kind("The name of a bundled target.", target.name)]);
     let nodes = json!({
         "description": "The number of nodes.",
@@ -98,25 +97,6 @@ fn workload_properties(workload: &Workload) -> Map<String, Json> {
     {
         key.remove("default");
     }
-    with_standard_names(keys, |stored| standard_name(workload.name, stored))
-}
-
-/// These keys by their standard names, and by their former ones.
-fn with_standard_names(
-    by_stored_name: Map<String, Json>,
-    standard_name: impl Fn(&str) -> &str,
-) -> Map<String, Json> {
-    let mut keys = Map::new();
-    for (stored, mut key) in by_stored_name {
-        let standard = standard_name(&stored);
-        if standard != stored {
-            keys.insert(standard.to_owned(), key.clone());
-            key["description"] = format!("The former name of `{standard}`.").into();
-            key["deprecated"] = true.into();
-            key.as_object_mut().and_then(|key| key.remove("default"));
-        }
-        keys.insert(stored, key);
-    }
     keys
 }
 
@@ -136,7 +116,7 @@ fn property(spec: &ParamSpec) -> Json {
         ("anomalies", _) => json!({ "anyOf": names, "examples": [["G-single"]] }),
         ("values", _) => json!({ "type": ["string", "integer"], "examples": [5] }),
         ("staleness", _) => json!({ "type": ["string", "integer"], "examples": ["500ms"] }),
-        ("patience", Value::Int(seconds)) => duration(format!("{seconds}s")),
+        ("drain-timeout", Value::Int(seconds)) => duration(format!("{seconds}s")),
         (name, Value::Int(ms))
             if name.ends_with("-ms") || matches!(name, "settle" | "recovery") =>
         {

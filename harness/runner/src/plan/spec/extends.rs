@@ -89,8 +89,10 @@ impl Tree {
         let mut base = Tree::read_below(&base, &chain)?;
         for (i, key) in without.iter().enumerate() {
             if remove(&mut base.root, key).is_none() && !MAY_BE_ABSENT.contains(&key.as_str()) {
-                let why =
-                    format!("{extends} has no `{key}`: correct it, or remove it from `without`");
+                base.reject_former_names()?;
+                let why = base.former_entry(key, path).unwrap_or_else(|| {
+                    format!("{extends} has no `{key}`: correct it, or remove it from `without`")
+                });
                 return Err(blame(&["without", &i.to_string()], &why));
             }
         }

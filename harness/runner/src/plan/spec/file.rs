@@ -26,6 +26,7 @@ impl Spec {
     /// # Errors
     /// The first mistake, with its position.
     pub(super) fn from_tree(tree: &Tree) -> anyhow::Result<Spec> {
+        tree.reject_former_names()?;
         Spec::from_tables(tree.tables()?, tree).map_err(|error| tree.origins.report(&error))
     }
 
@@ -59,7 +60,7 @@ impl Spec {
             own_settings: tree.own_settings.clone(),
             time: load.time.map_or(Duration::from_secs(30), |time| time.0),
             timeout: load.timeout.map_or(Duration::from_secs(1), |time| time.0),
-            resilience: resilience(&load.client)?,
+            resilience: resilience(&load.client),
             seed: file.seed,
             network: file.network.take().unwrap_or_else(|| "auto".to_owned()),
             ipv6: matches!(file.ip, Some(IpFamily::V6)),
@@ -202,21 +203,17 @@ impl Spec {
     }
 }
 
-fn resilience(table: &ResilienceTable) -> Result<Resilience, ConfigError> {
-    if table.max.is_some() && table.most.is_some() {
-        let why = "`most` is the former name of `max`: remove it";
-        return Err(ConfigError::new(why).within(&["load", "client", "most"]));
-    }
+fn resilience(table: &ResilienceTable) -> Resilience {
     let usual = Resilience::default();
-    Ok(Resilience {
+    Resilience {
         attempt: table.attempt.map(|time| time.0),
         retries: table.retries.unwrap_or(usual.retries),
         backoff: table.backoff.map_or(usual.backoff, |time| time.0),
-        most: table.max.or(table.most).map_or(usual.most, |time| time.0),
+        most: table.max.map_or(usual.most, |time| time.0),
         breaker: table.breaker.unwrap_or(usual.breaker),
         open: table.open.map_or(usual.open, |time| time.0),
         bulkhead: table.bulkhead.unwrap_or(usual.bulkhead),
-    })
+    }
 }
 
 fn idle_time(given: Option<&serde_json::Value>) -> Result<IdleTime, ConfigError> {

@@ -34,6 +34,15 @@ impl Origins {
         self.typed.iter().any(|(typed, _)| typed.get(..path.len()).is_some_and(|it| it == path))
     }
 
+    /// The file that has this setting, unless the command line gave it.
+    pub(super) fn file_with(&self, path: &[String]) -> Option<&str> {
+        if self.typed.iter().any(|(typed, _)| path.starts_with(typed)) {
+            return None;
+        }
+        let path: Vec<&str> = path.iter().map(String::as_str).collect();
+        Some(&self.file.as_ref()?.nearest(&path)?.0.file)
+    }
+
     /// The error for the user, at its position in the text that was typed, or else in the file.
     pub(super) fn report(&self, error: &ConfigError) -> anyhow::Error {
         let at = &error.at;

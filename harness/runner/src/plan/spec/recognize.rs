@@ -15,9 +15,12 @@ const TYPICAL_KEYS: [&str; 8] =
     ["target", "workload", "saga", "load", "client", "fault", "faults", "expect"];
 
 /// What a TOML file contains.
-pub(crate) enum Content {
-    /// A test, and the identity of the file that it extends.
-    Test { base: Option<PathBuf> },
+pub enum Content {
+    /// A test.
+    Test {
+        /// The identity of the file that it extends.
+        base: Option<PathBuf>,
+    },
     /// A suite file.
     Suite,
     /// Something else, with a description.
@@ -28,7 +31,7 @@ pub(crate) enum Content {
 ///
 /// # Errors
 /// If it cannot be read.
-pub(crate) fn content(path: &str) -> anyhow::Result<Content> {
+pub fn content(path: &str) -> anyhow::Result<Content> {
     content_within(path, MAX_FILES)
 }
 
@@ -66,10 +69,20 @@ fn content_within(path: &str, depth: usize) -> anyhow::Result<Content> {
     })
 }
 
-fn has_keys_of_a_test(table: &Table) -> bool {
+/// Whether the file at `path` could be the base of a test, however few keys it has.
+pub fn has_only_keys_of_a_test(path: &str) -> bool {
+    let table = text::read(path).ok().and_then(|file| toml::from_str::<Table>(&file.text).ok());
+    table.is_some_and(|table| known_keys(&table) == table.len())
+}
+
+/// How many keys of a table are those of a test file.
+fn known_keys(table: &Table) -> usize {
     let schema = schemars::schema_for!(TestFile);
-    let is_known = |key: &&String| schema.as_value()["properties"].get(key.as_str()).is_some();
-    let is_mostly_known = 2 * table.keys().filter(is_known).count() > table.len();
+    table.keys().filter(|key| schema.as_value()["properties"].get(key.as_str()).is_some()).count()
+}
+
+fn has_keys_of_a_test(table: &Table) -> bool {
+    let is_mostly_known = 2 * known_keys(table) > table.len();
     let target = table.get("target").and_then(Value::as_table);
     // Cargo's `[target]` contains only tables.
     let has_target = target.is_some_and(|keys| !keys.values().all(Value::is_table));

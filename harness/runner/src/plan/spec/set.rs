@@ -3,7 +3,6 @@
 
 use danso_adapters::client::PYTHON;
 use danso_config::ConfigError;
-use danso_engine::nemesis;
 use danso_judge::plan::table_of;
 use danso_vocab::ParamSpec;
 use danso_vocab::suggest::no_such;
@@ -22,10 +21,7 @@ const MERGED_TABLES: [&str; 7] =
     ["params", "saga", "schedule", "load", "load.client", "expect", "hunt"];
 
 /// Keys that say the same thing: setting one removes the others.
-const SYNONYMS: [&[&str]; 2] = [
-    &["assertions", "expect.assertions", "target.assertions"],
-    &["load.client.max", "load.client.most"],
-];
+const SYNONYMS: [&str; 3] = ["assertions", "expect.assertions", "target.assertions"];
 
 impl Tree {
     /// Merges `--set`, `--param`, `--consistency` and `--workload`, in this order.
@@ -164,9 +160,10 @@ impl Tree {
 
     /// Removes what a value at this path replaces, besides the previous one there.
     fn remove_replaced(&mut self, path: &[&str], value: &Json) {
-        let synonyms = SYNONYMS.iter().filter(|all| all.iter().any(|key| keys(key) == path));
-        let mut others: Vec<_> = synonyms.copied().flatten().map(|key| keys(key)).collect();
-        let sibling = |depth: usize, name| [&path[..depth], &[name]].concat();
+        let mut others = SYNONYMS.map(keys).to_vec();
+        if others.iter().all(|other| other != path) {
+            others.clear();
+        }
         match *path {
             ["workload"] if value.is_object() => others.extend([vec!["saga"], vec!["params"]]),
             ["workload"] if self.workload_table().is_some() => {
@@ -184,13 +181,7 @@ impl Tree {
                     });
                 }
             }
-            ["fault", i, "args", name, ..] => {
-                let kind = get(&self.root, &["fault", i, "kind"]).and_then(Json::as_str);
-                others.extend(other_names(kind.unwrap_or_default(), name).map(|it| sibling(3, it)));
-            }
-            ["faults", fault, name, ..] if self.root["faults"].get(fault).is_some() => {
-                others.extend(other_names("custom", name).map(|it| sibling(2, it)));
-            }
+            ["faults", fault, _, ..] if self.root["faults"].get(fault).is_some() => {}
             ["fault"] | ["faults", ..] => {
                 others.extend([vec!["fault"], vec!["faults"]]);
                 // `swarm` is short for `auto` with `schedule.swarm`, which other faults keep.
@@ -210,8 +201,7 @@ impl Tree {
                     .or_insert(written.unwrap_or_else(|| value.clone()));
                 others.push(vec!["hunt", "settings", name]);
             }
-            _ => others
-                .extend(danso_adapters::other_spelling(path).map(|it| sibling(path.len() - 1, it))),
+            _ => {}
         }
         for other in others {
             remove(&mut self.root, &other);
@@ -230,11 +220,4 @@ impl Tree {
             _ => WORKLOADS.iter().any(|workload| is(workload.params)).then_some("params"),
         }
     }
-}
-
-/// The other names of an argument of this kind of fault.
-fn other_names<'n>(kind: &str, name: &'n str) -> impl Iterator<Item = &'n str> + use<'n> {
-    let arg = nemesis::find(kind).and_then(|nemesis| nemesis.arg(name));
-    let names: Vec<&str> = arg.iter().flat_map(|arg| arg.names()).collect();
-    names.into_iter().filter(move |other| *other != name)
 }

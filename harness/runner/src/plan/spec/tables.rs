@@ -192,9 +192,6 @@ pub(super) struct ResilienceTable {
     /// The longest delay before a retry.
     #[schemars(example = &"200ms", extend("default" = "1s"))]
     pub(super) max: Option<TimeSpan>,
-    /// The former name of `max`.
-    #[schemars(example = &"200ms", extend("deprecated" = true))]
-    pub(super) most: Option<TimeSpan>,
     /// After this many consecutive failures the circuit breaker of a node opens; 0 for never.
     #[schemars(example = 5, extend("default" = 0))]
     pub(super) breaker: Option<u32>,

@@ -1,12 +1,10 @@
 //! The key `workload`: the name of a bundled workload, or a table that describes the user's own.
 //! The table becomes the parameters of the workload `custom`, as `[saga]` those of `saga`.
 
-use std::collections::BTreeMap;
-
 use danso_config::ConfigError;
 use danso_judge::plan::table_of;
-use danso_vocab::{Value, Workload};
-use danso_workloads::{custom, saga, standard_name};
+use danso_vocab::Value;
+use danso_workloads::{custom, saga};
 
 use super::tables::{AnyTable, ChosenWorkload};
 use super::values::values;
@@ -82,41 +80,6 @@ impl Spec {
                 params.insert(name, value);
             }
         }
-    }
-
-    /// Renames parameters of this workload to the names that plans store. The command line overrides
-    /// the file, whichever names they use.
-    ///
-    /// # Errors
-    /// If one of them gives a parameter under both of its names.
-    pub(crate) fn store_names(
-        &self,
-        workload: &Workload,
-        params: &mut BTreeMap<String, Value>,
-    ) -> anyhow::Result<()> {
-        for stored in workload.params.iter().map(|param| param.name) {
-            let standard = standard_name(workload.name, stored);
-            if standard == stored {
-                continue;
-            }
-            let Some(value) = params.remove(standard) else { continue };
-            let is_twice = self.params.contains_key(stored);
-            if is_twice && self.is_typed_param(stored) == self.is_typed_param(standard) {
-                let why = format!("`{stored}` is the former name of `{standard}`: remove it");
-                return Err(self.blame_params(ConfigError::new(why).at(stored)));
-            }
-            if self.given_name(workload, stored) == standard {
-                params.insert(stored.to_owned(), value);
-            }
-        }
-        Ok(())
-    }
-
-    /// The name under which the value of this stored parameter was given.
-    pub(crate) fn given_name<'n>(&self, workload: &Workload, stored: &'n str) -> &'n str {
-        let standard = standard_name(workload.name, stored);
-        let is_standard = self.params.contains_key(standard) && !self.is_typed_param(stored);
-        if is_standard { standard } else { stored }
     }
 
     fn is_typed_param(&self, name: &str) -> bool {

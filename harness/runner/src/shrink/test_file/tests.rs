@@ -85,6 +85,40 @@ fn a_fault_keeps_its_node_even_if_the_seed_would_draw_it() {
 }
 
 #[test]
+fn every_seed_draws_the_faults_that_were_written() {
+    let dir = tempfile::tempdir().unwrap();
+    let file = dir.path().join("small.toml");
+    let kinds = "kill,pause,crash-loop,kill-on-start,slow-start,restart-rolling,membership";
+    let mut tests = vec![format!("faults = '{kinds}'")];
+    // A process with threads cannot enter a user namespace, and proxies cannot cut single links.
+    if nix::unistd::geteuid().is_root() {
+        tests.push("faults = 'partition,flap,delay,loss'".to_owned());
+        for shape in ["one", "one-way", "random-halves", "majority", "majorities-ring", "bridge"] {
+            let args = format!("{{ shape = '{shape}', at = ['1s', '4s'] }}");
+            tests.push(format!("fault = [{{ kind = 'partition', args = {args} }}]"));
+        }
+    }
+    for faults in tests {
+        let plan = plan(dir.path(), &format!("{faults}\n[target]\nkind = 'raft-kv'\nnodes = 5"));
+        assert!(!plan.schedule.injections.is_empty(), "{faults}");
+        let text = write(&plan, None, &file, &[]).unwrap();
+        std::fs::write(&file, &text).unwrap();
+        let spec = Spec::from_file(&file).unwrap();
+        for seed in 100..116 {
+            assert!(same_schedule(&planner::draw(&spec, seed).unwrap(), &plan), "{seed}: {text}");
+        }
+    }
+}
+
+#[test]
+fn an_argument_is_written_even_if_it_has_its_default() {
+    let dir = tempfile::tempdir().unwrap();
+    let test = "target.kind = 'raft-kv'\nfault = [{ kind = 'restart-rolling', args.at = '1s' }]";
+    let text = write(&plan(dir.path(), test), None, &dir.path().join("small.toml"), &[]).unwrap();
+    assert!(text.contains("interval = \"100ms\", mode = \"stop\""), "{text}");
+}
+
+#[test]
 fn faults_of_disks_keep_their_seeds() {
     if let Err(unavailable) = danso_sandbox::disk::probe() {
         return danso_testing::skip(&format!("disk faults: {unavailable}"));
@@ -161,8 +195,10 @@ fn points_and_sequences_are_written_as_users_write_them() {
     let text = write(&plan, None, &dir.path().join("small.toml"), &[]).unwrap();
     for part in [
         "point = \"write journal\"",
-        "nodes = \"quorum-peers\", until = \"b\", when = \"injected\" }",
-        "{ after = \"a\", for = \"3s\", label = \"b\", nth = 2, point = \"fsync *\" }",
+        "nodes = \"quorum-peers\"",
+        "until = \"b\", when = \"injected\"",
+        "{ after = \"a\", at = [\"0s\"], for = \"3s\", label = \"b\", ",
+        "nth = 2, point = \"fsync *\"",
     ] {
         assert!(text.contains(part), "{part} is not in\n{text}");
     }

@@ -52,7 +52,8 @@ fn empty() -> Line {
 fn protocol() -> Amqp {
     let arguments =
         Value::from_entries([("x-queue-type", "quorum".into()), ("x-max-length", 5.into())]);
-    let table = Value::from_entries([("arguments", arguments), ("quiet", "1ms".into())]);
+    let table =
+        Value::from_entries([("arguments", arguments), ("drain-idle-timeout", "1ms".into())]);
     Amqp::new(&table, &Settings::new()).unwrap()
 }
 

@@ -126,7 +126,8 @@ async fn what_a_broken_drain_took_is_reported_by_the_next() {
 
 #[tokio::test]
 async fn streams_that_do_not_answer_are_made_again() {
-    let settings = Value::from_entries([("replicas", 1.into()), ("patience", "50ms".into())]);
+    let settings =
+        Value::from_entries([("replicas", 1.into()), ("response-timeout", "50ms".into())]);
     let protocol = Nats::new(&settings, &Settings::new()).unwrap();
     let dequeue = Call::new("dequeue", ()).on(0);
     // The consumer is gone: the third request gets no response.

@@ -35,7 +35,7 @@ pub(super) struct Flags {
     #[arg(long, allow_hyphen_values = true, value_name = "NAME=IP:PORT,...", value_parser = peers)]
     pub(super) peers: Peers,
     /// The transport of messages between nodes
-    #[arg(long = "transport", alias = "carry")]
+    #[arg(long)]
     pub(super) transport: Transport,
     /// The neighbours of each node, if the program is to receive them
     #[arg(long, value_name = "JSON", value_parser = |text: &str| serde_json::from_str::<Json>(text))]
@@ -76,11 +76,13 @@ mod tests {
     #[test]
     fn a_command_line() {
         let usual = "--name n1 --nodes n1,n2 --listen 127.0.0.1:7000 --peers n2=127.0.0.2:7000";
-        let flags = parse(&format!("{usual} --carry udp -- ./node.py --x y")).unwrap();
+        let flags = parse(&format!("{usual} --transport udp -- ./node.py --x y")).unwrap();
         assert_eq!(flags.command, ["./node.py", "--x", "y"]);
         assert_eq!((flags.nodes.len(), flags.peers.len()), (2, 1));
         assert_eq!(flags.transport, Transport::Datagrams);
-        for wrong in ["--carry udp", "--carry ip -- x", "-- x", "--carry udp --colour red -- x"] {
+        for wrong in
+            ["--transport udp", "--transport ip -- x", "-- x", "--transport udp --colour red -- x"]
+        {
             assert!(parse(&format!("{usual} {wrong}")).is_err(), "{wrong}");
         }
         assert!(one_line(&parse("--name n1").unwrap_err()).contains(" is missing; see"));

@@ -11,7 +11,9 @@ const UNTRIED_WEIGHT: u64 = 1 << 20;
 /// A fault that begins this soon after another one has ended still meets its consequences.
 const AFTERMATH: Duration = Duration::from_millis(300);
 /// The arguments that decide what a fault does.
-const DECISIVE_ARGS: [&str; 3] = ["shape", "mode", "change"];
+const DECISIVE_ARGS: [&str; 2] = ["shape", "mode"];
+/// The kinds whose modes count as one fault.
+const UNDIVIDED_KINDS: [&str; 3] = ["byzantine", "http", "restart-rolling"];
 
 /// How often each pair of successive faults was planned.
 #[derive(Debug, Default)]
@@ -61,8 +63,8 @@ fn word(injection: &Injection, nodes: usize) -> String {
         Nodes::These(_) => "minority",
         role => role.word().unwrap_or_default(),
     };
-    let decisive =
-        DECISIVE_ARGS.iter().filter_map(|name| fault.args.get(name).and_then(Value::str));
+    let names = if UNDIVIDED_KINDS.contains(&&*fault.kind) { &[][..] } else { &DECISIVE_ARGS };
+    let decisive = names.iter().filter_map(|name| fault.args.get(name).and_then(Value::str));
     [&*fault.kind, affected].into_iter().chain(decisive).collect::<Vec<_>>().join(" ")
 }
 
