@@ -36,7 +36,6 @@
 pub mod list_append;
 pub mod pairs;
 pub mod registry;
-mod released;
 mod serial;
 #[cfg(test)]
 mod tests;
@@ -45,16 +44,9 @@ pub mod ties;
 pub use danso_checkers_common::late;
 pub use danso_eventual::{self as eventual, eventual};
 pub use danso_invariants::{accounting, delivery, hash_chain, kafka, lease, locks, watch};
-pub use danso_linearizable::{linearizable, shrink, verify};
+pub use danso_linearizable::{linearizable, models, shrink, verify};
 pub use danso_saga as saga;
 pub use registry::{AnyChecker, CHECKERS, CheckerSpec, find};
-
-/// Sequential specifications, and the checkers of linearizability for them.
-pub mod models {
-    #[allow(deprecated, reason = "programs written for the first release name them")]
-    pub use crate::released::{MODELS, ModelSpec, model as find};
-    pub use danso_linearizable::models::*;
-}
 
 /// Consistency levels of single operations: which of them a history allows.
 pub mod consistency {
@@ -66,10 +58,4 @@ pub mod isolation {
     pub use danso_isolation::{
         ClosedPredicate, Isolation, ListAppend, RwRegister, anomaly, weak_levels,
     };
-}
-
-/// The checkers that do not order operations, as the first release listed them.
-pub mod checks {
-    #[allow(deprecated, reason = "programs written for the first release name them")]
-    pub use crate::released::{CHECKS, CheckSpec, check as find};
 }

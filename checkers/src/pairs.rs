@@ -26,12 +26,11 @@ mod trial;
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_checkers_common::brief::brief;
-use danso_vocab::codec::remark::RemarkKind;
+use danso_vocab::evidence::FieldRow;
 use danso_vocab::scenario::{Pair, Scenario, invoked_at, pair_name};
-use danso_vocab::stored::FieldRow;
 use danso_vocab::words::{counted, joined};
 use danso_vocab::{
-    Anomaly, Call, Checker, Finding, History, Limits, Op, OpId, Outcome, Status, Value,
+    Anomaly, Call, Checker, Evidence, Finding, History, Limits, Op, OpId, Outcome, Status, Value,
 };
 
 use self::observation::Reply;
@@ -279,7 +278,7 @@ fn conclude(
                 "{mismatches} of {} trials of this pair match no serial order.",
                 trials.len()
             );
-            anomaly.explain.extend(RemarkKind::Fact.lines([count]));
+            anomaly.evidence.push(Evidence::Text(count));
             let mut advice = Vec::new();
             let steps = ["B", "A"].into_iter().zip(worst.run.steps.iter().rev());
             for (name, step) in steps.filter(|_| *trial_result != TrialResult::ImpossibleState) {
@@ -293,7 +292,7 @@ fn conclude(
                     advice.push(format!("If {name}'s reply is a refusal, let the client raise one of its `fails` for it, or set {allow}."));
                 }
             }
-            anomaly.explain.extend(RemarkKind::Advice.lines(advice));
+            anomaly.evidence.extend(advice.into_iter().map(Evidence::Advice));
             Ok(Some(anomaly))
         }
         _ if trials.iter().any(has_answer) => Ok(None),
@@ -343,8 +342,8 @@ fn anomaly(orders: &SerialOrders<'_>, trial: &Recorded, is_state: bool) -> Anoma
         key: Some(trial.key.clone()),
         ops,
         because: format!("{calls} at the same time {what} that no serial order gives{evidence}"),
-        explain: rows.iter().map(ToString::to_string).collect(),
-        figure: None,
+        evidence: rows.into_iter().map(Evidence::Field).collect(),
+        ..Anomaly::default()
     }
 }
 

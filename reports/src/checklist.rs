@@ -42,10 +42,8 @@ impl Checklist {
             return None;
         }
         let findings = judgement.findings.iter().filter(|finding| !finding.reason.is_empty());
-        // Earlier releases did not store the rules of their doubts.
-        let doubts = if judgement.is_partial { &[][..] } else { &judgement.doubts };
         let mut properties: Vec<_> =
-            findings.map(|finding| Property::from_finding(finding, doubts)).collect();
+            findings.map(|finding| Property::from_finding(finding, &judgement.doubts)).collect();
         properties.extend(recovery(record));
         properties.extend(load(record));
         Some(Checklist { sentence: sentence(record), properties })

@@ -5,7 +5,7 @@ mod table;
 
 use danso_record::{Anomaly, Record, Window, inert, suspects};
 use danso_vocab::Time;
-use danso_vocab::codec::saga_row::{RowResult, SagaRow};
+use danso_vocab::evidence::{RowResult, SagaRow};
 use maud::{Html, html};
 
 /// The maximum numbers of faults and of rows.

@@ -10,10 +10,9 @@
 
 use std::collections::BTreeMap;
 
-use danso_vocab::codec::mark::Mark;
 use danso_vocab::{
-    Call, Checker, Event, Finding, History, HistoryBuilder, IsolationLevels, Limits, Op, OpId,
-    Outcome, Process, Status, Time, Value, Verdict,
+    Call, Checker, Event, Evidence, Finding, History, HistoryBuilder, IsolationLevels, Limits, Op,
+    OpId, Outcome, Process, Status, Time, Value, Verdict,
 };
 
 /// Checks the values of lists as reads of their keys.
@@ -51,10 +50,9 @@ impl Checker for ListsAsReads {
         let restore = |id: &mut OpId| *id = reads.op(*id).map_or(*id, |op| ids[op.row()]);
         for anomaly in &mut finding.anomalies {
             anomaly.ops.iter_mut().for_each(restore);
-            for line in &mut anomaly.explain {
-                if let Some(mut mark) = Mark::from_line(line) {
+            for line in &mut anomaly.evidence {
+                if let Evidence::Mark(mark) = line {
                     restore(&mut mark.op);
-                    *line = mark.to_string();
                 }
             }
         }

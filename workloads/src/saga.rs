@@ -131,8 +131,7 @@ struct Settings {
 
 impl Settings {
     fn parse(params: &BTreeMap<String, Value>) -> Result<Settings, ConfigError> {
-        let table = SagaTable::parse(params)
-            .map_err(|error| ConfigError::new(error.why).within(&error.path))?;
+        let table = SagaTable::parse(params)?;
         let start = table.start().map(|spec| ValueSpec::parse(spec, "start")).transpose();
         let start = start.map_err(|error| error.at("start"))?;
         Ok(Settings { start, asks_outcome: table.asks_outcome(), table })

@@ -20,7 +20,7 @@ pub fn anomaly<'h>(
     because: String,
 ) -> Anomaly {
     let ops = ops.into_iter().map(Op::id).collect();
-    Anomaly { name: "".into(), key, ops, because, explain: Vec::new(), figure: None }
+    Anomaly { key, ops, because, ..Anomaly::default() }
 }
 
 /// Collects anomalies, reasons for `unknown` and statistics for a [`Finding`]. Stores only a few

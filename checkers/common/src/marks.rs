@@ -1,12 +1,12 @@
-//! The last right and the first wrong observation of an anomaly, as lines of its `explain`.
+//! The last right and the first wrong observation of an anomaly, as its evidence.
 //!
 //! They say where to look for the cause, and never decide a verdict.
 
 use std::fmt::Display;
 use std::time::Duration;
 
-use danso_vocab::codec::mark::{Mark, MarkKind};
-use danso_vocab::{Anomaly, NodeId, Op};
+use danso_vocab::evidence::{Mark, MarkKind};
+use danso_vocab::{Anomaly, Evidence, NodeId, Op};
 
 use crate::brief::brief;
 
@@ -14,23 +14,23 @@ use crate::brief::brief;
 pub const USUAL_LAG: Duration = Duration::from_secs(1);
 
 /// Marks the last right observation.
-pub fn right(op: Op<'_>, label: impl Display) -> String {
-    MarkKind::Right.line(op.id(), brief(label))
+pub fn right(op: Op<'_>, label: impl Display) -> Evidence {
+    Mark::right(op.id(), brief(label)).into()
 }
 
 /// Marks the first wrong observation.
-pub fn wrong(op: Op<'_>, label: impl Display) -> String {
-    MarkKind::Wrong.line(op.id(), brief(label))
+pub fn wrong(op: Op<'_>, label: impl Display) -> Evidence {
+    Mark::wrong(op.id(), brief(label)).into()
 }
 
 /// Labels another operation.
-pub fn related(op: Op<'_>, label: impl Display) -> String {
-    MarkKind::Related.line(op.id(), brief(label))
+pub fn related(op: Op<'_>, label: impl Display) -> Evidence {
+    Mark::related(op.id(), brief(label)).into()
 }
 
 /// The anomaly, whose first operation is the wrong one and has this label.
 pub fn labelled(mut anomaly: Anomaly, label: impl Display) -> Anomaly {
-    anomaly.explain.extend(anomaly.ops.first().map(|op| MarkKind::Wrong.line(*op, brief(label))));
+    anomaly.evidence.extend(anomaly.ops.first().map(|op| Mark::wrong(*op, brief(label)).into()));
     anomaly
 }
 
@@ -106,11 +106,9 @@ const LABELS: &[(&str, &str)] = &[
 
 /// The anomaly, with the label of its name unless its checker has marked a wrong operation.
 pub fn with_label(anomaly: Anomaly) -> Anomaly {
-    let mut marks = anomaly.explain.iter().filter_map(|line| Mark::from_line(line));
+    let is_marked = anomaly.marks().any(|mark| mark.kind == MarkKind::Wrong);
     match LABELS.iter().find(|(name, _)| anomaly.name == *name) {
-        Some((_, label)) if marks.all(|mark| mark.kind != MarkKind::Wrong) => {
-            labelled(anomaly, label)
-        }
+        Some((_, label)) if !is_marked => labelled(anomaly, label),
         _ => anomaly,
     }
 }
@@ -126,7 +124,7 @@ pub fn missing_effect<'h>(
     last: Op<'h>,
     reads: &mut dyn Iterator<Item = (Op<'h>, bool)>,
     [shown, missing]: [&str; 2],
-) -> Vec<String> {
+) -> Vec<Evidence> {
     let reads: Vec<_> = reads.filter(|(read, _)| read.res_rank() > update.inv_rank()).collect();
     let last_right = |is_wanted: &dyn Fn(Op<'_>) -> bool| {
         reads

@@ -8,8 +8,6 @@ mod queues;
 mod replicas;
 mod tokens;
 
-use danso_vocab::codec::mark::Mark;
-use danso_vocab::codec::remark::RemarkKind;
 use danso_vocab::{Anomaly, Finding, History, Op, OpId, Status, Value};
 
 pub use accounts::{BANKS, FORKS, SETS};
@@ -39,7 +37,6 @@ pub struct Said<'t> {
 /// Asserts that every explanation of a finding matches one of these kinds, and is true.
 pub fn hold(claims: &[Claim], history: &History, finding: &Finding) {
     for anomaly in &finding.anomalies {
-        assert_kinds_are_stated(anomaly);
         let text = &anomaly.because;
         let said =
             |claim: &Claim| Some(Said { history, anomaly, parts: parts(claim.words, text)? });
@@ -51,14 +48,6 @@ pub fn hold(claims: &[Claim], history: &History, finding: &Finding) {
             claim.words,
             crate::testing::show(history)
         );
-    }
-}
-
-/// Asserts that danso need not guess the kind of any line of an anomaly.
-pub fn assert_kinds_are_stated(anomaly: &Anomaly) {
-    for (line, kind) in RemarkKind::read(&anomaly.explain) {
-        let has_kind = kind.is_some() || Mark::from_line(line).is_some();
-        assert!(has_kind, "{}: `{line}` has no kind", anomaly.name);
     }
 }
 

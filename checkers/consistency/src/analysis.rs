@@ -26,9 +26,15 @@ use super::{counters, explain, greedy_order, locality, prefix, visibility};
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Decision {
     Holds,
-    Violated(Anomaly),
+    Violated(Box<Anomaly>),
     /// It is not known, for this reason.
     Undecided(String),
+}
+
+impl Decision {
+    pub(super) fn violated(anomaly: Anomaly) -> Decision {
+        Decision::Violated(Box::new(anomaly))
+    }
 }
 
 /// The object whose levels are decided, and their parameters.
@@ -142,7 +148,7 @@ impl<'a> Analysis<'a> {
                 let mut duplicates =
                     finding.anomalies.iter().filter(|it| it.name == "duplicate-element");
                 let duplicate = duplicates.next().map(|anomaly| anomaly.because.clone());
-                let decision = finding.anomalies.into_iter().next().map(Decision::Violated);
+                let decision = finding.anomalies.into_iter().next().map(Decision::violated);
                 let decision = self
                     .unless_linearizable(decision.unwrap_or(Decision::Undecided(finding.reason)));
                 if let (Decision::Holds, Some(duplicate)) = (&decision, duplicate) {
@@ -182,7 +188,7 @@ impl<'a> Analysis<'a> {
             _ => return None,
         };
         // Logs may converge after their entries had another order.
-        (anomaly.name != "conflicting-order").then_some(Decision::Violated(anomaly))
+        (anomaly.name != "conflicting-order").then_some(Decision::violated(anomaly))
     }
 
     fn unique(&self) -> Option<&ReadsFrom<'a>> {
@@ -251,7 +257,7 @@ impl<'a> Analysis<'a> {
         }
         let (length, found) = prefix::find_violation(&execution, rule, self.limits)?;
         let prefix = unique.subset(&indices(length).collect::<Vec<_>>());
-        Some(Decision::Violated(self.counterexample(name, &prefix, &found, rule)))
+        Some(Decision::violated(self.counterexample(name, &prefix, &found, rule)))
     }
 
     /// Decides a level for registers.
@@ -268,7 +274,7 @@ impl<'a> Analysis<'a> {
         };
         match reads_from.unwritten_read() {
             Ok(None) => {}
-            Ok(Some(anomaly)) => return Decision::Violated(anomaly),
+            Ok(Some(anomaly)) => return Decision::violated(anomaly),
             Err(error) => return Decision::Undecided(error.into()),
         }
         match (reads_from.find_violation(rule, self.limits), reads_from.ambiguity()) {
@@ -283,7 +289,7 @@ impl<'a> Analysis<'a> {
                 self.fall_back_to_replay(name, rule, ambiguity.to_owned())
             }
             (Ok(Some(found)), _) => {
-                Decision::Violated(self.counterexample(name, reads_from, &found, rule))
+                Decision::violated(self.counterexample(name, reads_from, &found, rule))
             }
             (Err(limit), _) => self.undecided(limit),
         }
@@ -296,7 +302,7 @@ impl<'a> Analysis<'a> {
         match self.replayed.get_or_init(|| self.object.replay.map(replay)) {
             Some(Ok(None)) => Decision::Holds,
             Some(Ok(Some(rows))) if rule.visibility == Visibility::Sequential => {
-                Decision::Violated(explain::unexplained_results(name, self.history, rows))
+                Decision::violated(explain::unexplained_results(name, self.history, rows))
             }
             _ => self.undecided(reason),
         }
@@ -306,14 +312,14 @@ impl<'a> Analysis<'a> {
     fn decide_entries(&self, name: &'static str, visibility: Visibility) -> Decision {
         let entries = match self.entries() {
             Ok(entries) => entries,
-            Err(EntriesError::Violated(anomaly)) => return Decision::Violated((**anomaly).clone()),
+            Err(EntriesError::Violated(anomaly)) => return Decision::violated((**anomaly).clone()),
             Err(EntriesError::Undecided(error)) => return self.undecided(error.to_string()),
         };
         let find_violation = |it: &Entries| visibility::find_violation(it, visibility, self.limits);
         let ambiguity = match (find_violation(entries), &entries.ambiguity) {
             (Ok(None), None) => return Decision::Holds,
             (Ok(Some(cycle)), _) => {
-                return Decision::Violated(entries.anomaly(name, self.history, &cycle));
+                return Decision::violated(entries.anomaly(name, self.history, &cycle));
             }
             (Ok(None), Some(ambiguity)) => ambiguity,
             (Err(limit), _) => return self.undecided(limit),
@@ -328,7 +334,7 @@ impl<'a> Analysis<'a> {
     fn decide_counters(&self, name: &'static str, visibility: Visibility) -> Decision {
         let initial = self.object.implicit.initial.int().unwrap_or_default().into();
         match counters::find_violation(name, self.history, visibility, initial) {
-            Ok(Some(anomaly)) => Decision::Violated(anomaly),
+            Ok(Some(anomaly)) => Decision::violated(anomaly),
             Ok(None) if visibility == Visibility::Sequential => self.decide_by_replay(name),
             Ok(None) => Decision::Holds,
             Err(error) => self.undecided(error),
@@ -346,7 +352,7 @@ impl<'a> Analysis<'a> {
         match replay::find_violation(replay, self.translated, self.limits) {
             Ok(None) => Decision::Holds,
             Ok(Some(rows)) => {
-                Decision::Violated(explain::unexplained_results(name, self.history, &rows))
+                Decision::violated(explain::unexplained_results(name, self.history, &rows))
             }
             Err(error) => Decision::Undecided(error.into()),
         }

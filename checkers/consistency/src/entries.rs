@@ -196,7 +196,7 @@ impl Entries {
         let edges = cycle.iter().zip(cycle.iter().cycle().skip(1));
         let last =
             edges.max_by_key(|((from, kind), _)| (*kind == EdgeKinds::RW, self.ops[*from].res));
-        anomaly.explain.extend(last.map(|(&(from, kind), &(to, _))| {
+        anomaly.evidence.extend(last.map(|(&(from, kind), &(to, _))| {
             let label = match kind {
                 EdgeKinds::RW if self.ops[to].adds.is_none() => {
                     format!("lacks an entry that {} saw", op(to).id())

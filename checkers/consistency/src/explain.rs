@@ -11,7 +11,7 @@ use danso_checkers_common::index::{Row, indices};
 use danso_checkers_common::marks;
 use danso_isolation::explain;
 use danso_linearizable::models::register::swap;
-use danso_vocab::{Anomaly, History, Op, Status, Value};
+use danso_vocab::{Anomaly, Evidence, History, Op, Status, Value};
 use index_vec::{IndexVec, index_vec};
 
 use super::dependencies::{Cycle, Dependencies, EdgeKinds};
@@ -67,13 +67,13 @@ pub(super) fn register_anomaly(
     };
     let reads = execution.iter().filter(|(_, it)| it.reads()).map(|(at, _)| op(at));
     if let Some(last) = reads.max_by_key(|read| read.res_rank()) {
-        anomaly.explain.extend(session_marks(last, &all));
+        anomaly.evidence.extend(session_marks(last, &all));
     }
     anomaly
 }
 
 /// Marks the read that completes a violation, and the earlier operations of its client.
-fn session_marks(read: Op<'_>, all: &[Op<'_>]) -> Vec<String> {
+fn session_marks(read: Op<'_>, all: &[Op<'_>]) -> Vec<Evidence> {
     let process = read.process();
     let is_earlier = |op: &&Op<'_>| op.process() == process && op.inv_rank() < read.inv_rank();
     let earlier = || all.iter().filter(is_earlier).copied();
@@ -117,7 +117,7 @@ fn unexplained(name: &'static str, history: &History, rows: &[Row], claim: &str)
     let because = brief(format!("{claim}: {}", ids.join(", ")));
     let mut anomaly = explain::anomaly(name, common_key(&all).as_deref(), &all, because);
     if let Some(last) = all.iter().filter(|op| op.is_ok()).max_by_key(|op| op.res_rank()) {
-        anomaly.explain.extend(session_marks(*last, &all));
+        anomaly.evidence.extend(session_marks(*last, &all));
     }
     anomaly
 }

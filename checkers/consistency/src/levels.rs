@@ -178,7 +178,7 @@ impl Decisions {
             if let Decision::Violated(anomaly) = decision
                 && !examples.contains(anomaly)
             {
-                examples.push(anomaly.clone());
+                examples.push(Anomaly::clone(anomaly));
             }
         }
         examples

@@ -395,7 +395,7 @@ impl Consistency {
         let levels = if self.required.is_empty() { &all } else { &self.required };
         let decided = || levels.iter().filter_map(|level| Some((level, decisions.get(*level)?)));
         let violated = decided().filter_map(|(_, decision)| match decision {
-            Decision::Violated(anomaly) => Some(anomaly.clone()),
+            Decision::Violated(anomaly) => Some((**anomaly).clone()),
             _ => None,
         });
         let mut anomalies: Vec<_> = violated.collect();

@@ -6,9 +6,8 @@
 
 use danso_checkers_common::marks;
 use danso_linearizable::models::counter;
-use danso_vocab::codec::remark::RemarkKind;
 use danso_vocab::words::counted_as;
-use danso_vocab::{Op, OpId};
+use danso_vocab::{Evidence, Op, OpId};
 use rustc_hash::FxHashSet;
 
 use super::final_reads::FinalReads;
@@ -177,7 +176,7 @@ fn explain(
     sums: &Sums,
     replica: &str,
     read: &Read<'_>,
-) -> (Vec<OpId>, String, Vec<String>) {
+) -> (Vec<OpId>, String, Vec<Evidence>) {
     let state = i128::from(read.state);
     let could = match (sums.uncertain, sums.low == sums.high) {
         (0, _) | (_, true) => format!("the acknowledged additions sum up to {}", sums.acknowledged),
@@ -204,14 +203,14 @@ fn explain(
     });
     let mut ops = vec![read.op.id()];
     ops.extend(suspects.clone().map(|op| op.id()).take(5));
-    let mut explain =
-        RemarkKind::Reasoning.lines(suspects.take(5).map(|op| format!("as much as {op}")));
-    explain.push(expected(read, sums.low, sums.high));
-    (ops, because, explain)
+    let mut evidence =
+        Vec::from_iter(suspects.take(5).map(|op| Evidence::Reasoning(format!("as much as {op}"))));
+    evidence.push(expected(read, sums.low, sums.high));
+    (ops, because, evidence)
 }
 
 /// Marks a read whose sum is impossible.
-fn expected(read: &Read<'_>, low: i128, high: i128) -> String {
+fn expected(read: &Read<'_>, low: i128, high: i128) -> Evidence {
     let label = match i128::from(read.state) {
         _ if low == high => format!("expected {low}"),
         sum if sum < low => format!("expected at least {low}"),

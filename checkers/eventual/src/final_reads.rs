@@ -4,10 +4,9 @@ use std::time::Duration;
 
 use danso_checkers_common::marks;
 use danso_linearizable::models::lin_set::{LinSet, SetWord};
-use danso_vocab::codec::remark::RemarkKind;
 use danso_vocab::time::human;
 use danso_vocab::words::joined;
-use danso_vocab::{Process, Time};
+use danso_vocab::{Evidence, Process, Time};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::format::StateFormatter;
@@ -188,8 +187,8 @@ pub(super) fn agreement(
         let mut ops: Vec<_> = groups.iter().map(|(read, _)| read.op.id()).collect();
         // The first operation is shown as the wrong one.
         ops.swap(0, (0..groups.len()).min_by_key(|at| groups[*at].1.len()).unwrap_or(0));
-        let mut explain = RemarkKind::Reasoning.lines(groups.iter().map(says));
-        explain.extend(first_difference(key, [one, other], formatter).unwrap_or_default());
+        let mut evidence = Vec::from_iter(groups.iter().map(says).map(Evidence::Reasoning));
+        evidence.extend(first_difference(key, [one, other], formatter).unwrap_or_default());
         // Without a largest group, no replica is more right than another.
         let largest = groups.iter().map(|(_, members)| members.len()).max();
         let is_tie =
@@ -197,10 +196,10 @@ pub(super) fn agreement(
         for (at, (read, members)) in groups.iter().enumerate().take(MAX_COMPARED_STATES) {
             if is_tie || Some(members.len()) < largest {
                 let others = joined(&groups[usize::from(at == 0)].1, "and");
-                explain.push(marks::wrong(read.op, format_args!("differs from {others}")));
+                evidence.push(marks::wrong(read.op, format_args!("differs from {others}")));
             }
         }
-        (ops, because, explain)
+        (ops, because, evidence)
     });
 }
 
@@ -209,7 +208,7 @@ fn first_difference<'h>(
     key: &KeyHistory<'h>,
     [a, b]: [&Read<'h>; 2],
     formatter: &StateFormatter<'_>,
-) -> Option<Vec<String>> {
+) -> Option<Vec<Evidence>> {
     let elements = formatter.is_set().then_some(formatter.elements)?;
     let has =
         |read: &Read<'_>, element| elements.members(read.state).binary_search(&element).is_ok();

@@ -8,7 +8,7 @@ use danso_checkers_common::{index_types, marks};
 use danso_linearizable::models::lin_set::{LinSet, SetWord};
 use danso_linearizable::models::{counter, register};
 use danso_vocab::sort::SortByU32;
-use danso_vocab::{History, Limits, Op, OpId, Status, UnknownCause, Value};
+use danso_vocab::{Evidence, History, Limits, Op, OpId, Status, UnknownCause, Value};
 use index_vec::IndexVec;
 
 use super::elements::Elements;
@@ -246,7 +246,7 @@ impl<'h> KeyHistory<'h> {
         last: Op<'h>,
         shows: &dyn Fn(&Read<'_>) -> bool,
         labels: [&str; 2],
-    ) -> Vec<String> {
+    ) -> Vec<Evidence> {
         marks::missing_effect(
             update,
             last,

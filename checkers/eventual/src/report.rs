@@ -7,7 +7,7 @@ use danso_checkers_common::late::{MISSING, STATES};
 use danso_checkers_common::objects::{self, unanswered_note};
 use danso_vocab::time::human;
 use danso_vocab::words::counted_as;
-use danso_vocab::{Anomaly, Finding, Op, OpId, Value};
+use danso_vocab::{Anomaly, Evidence, Finding, Op, OpId, Value};
 
 use super::key::KeyHistory;
 use super::replicas::Replicas;
@@ -43,11 +43,11 @@ impl Findings {
         &mut self,
         name: &'static str,
         key: &KeyHistory<'_>,
-        make: impl FnOnce() -> (Vec<OpId>, String, Vec<String>),
+        make: impl FnOnce() -> (Vec<OpId>, String, Vec<Evidence>),
     ) {
         self.builder.anomaly(name, || {
-            let (ops, because, explain) = make();
-            Anomaly { ops, explain, ..anomaly(key.value.clone(), [], because) }
+            let (ops, because, evidence) = make();
+            Anomaly { ops, evidence, ..anomaly(key.value.clone(), [], because) }
         });
     }
 

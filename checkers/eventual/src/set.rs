@@ -8,9 +8,8 @@ use danso_checkers_common::marks;
 use danso_checkers_common::numbering::stored;
 use danso_checkers_common::objects::{retyped, type_mismatch};
 use danso_linearizable::models::lin_set::{LinSet, SetWord};
-use danso_vocab::codec::remark::RemarkKind;
 use danso_vocab::words::counted_as;
-use danso_vocab::{Op, OpId, Status, Value};
+use danso_vocab::{Evidence, Op, OpId, Status, Value};
 use index_vec::{IndexVec, index_vec};
 use rustc_hash::{FxHashMap, FxHashSet};
 
@@ -115,7 +114,7 @@ pub(super) fn judge(
                     // If there are many updates, the last ones are enough to show what happened.
                     let last = history.iter().rev().take(12).rev().map(|op| op.id());
                     let seen = history.iter().rev().find_map(|op| updates.observed.get(&op.row()));
-                    let explain = seen.map(|op| {
+                    let reasoning = seen.map(|op| {
                         format!(
                             "{} showed it before a removal at the same node began",
                             describe_read(*op, key)
@@ -135,12 +134,11 @@ pub(super) fn judge(
                     (
                         ops.collect(),
                         because,
-                        [
-                            RemarkKind::Reasoning.lines(explain),
-                            RemarkKind::Fact.lines(legend),
-                            marks.collect(),
-                        ]
-                        .concat(),
+                        [reasoning.map(Evidence::Reasoning), legend.map(Evidence::Text)]
+                            .into_iter()
+                            .flatten()
+                            .chain(marks)
+                            .collect(),
                     )
                 });
             }

@@ -31,7 +31,9 @@ use danso_checkers_common::finding::{FindingBuilder, anomaly};
 use danso_checkers_common::index::Row;
 use danso_checkers_common::known::KnownOps;
 use danso_checkers_common::spec::{Spec, whole};
-use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, ParamSpec, UnknownCause};
+use danso_vocab::{
+    Anomaly, Checker, Evidence, Finding, History, Limits, Op, ParamSpec, UnknownCause,
+};
 
 use accounts::Accounts;
 
@@ -298,10 +300,10 @@ fn report(
     name: &'static str,
     accounts: &Accounts<'_>,
     builder: &mut FindingBuilder,
-    make: impl FnOnce() -> (String, Vec<Row>, Vec<String>),
+    make: impl FnOnce() -> (String, Vec<Row>, Vec<Evidence>),
 ) {
     builder.anomaly(name, || {
-        let (because, rows, explain) = make();
+        let (because, rows, evidence) = make();
         let key = rows.first().and_then(|row| accounts.op(*row).key());
         let mut ops = Vec::new();
         for id in rows.iter().map(|row| accounts.op(*row).id()) {
@@ -310,7 +312,7 @@ fn report(
             }
         }
         let key = key.map(std::borrow::Cow::into_owned);
-        Anomaly { ops, explain, ..anomaly(key, [], because) }
+        Anomaly { ops, evidence, ..anomaly(key, [], because) }
     });
 }
 

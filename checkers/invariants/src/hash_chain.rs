@@ -160,9 +160,8 @@ impl<'h> Chains<'h> {
         because: String,
     ) {
         builder.anomaly("lost-spend", || {
-            let mut anomaly = anomaly(self.key.clone(), [spend, read], because);
-            anomaly.explain.push(marks::wrong(read, "lacks an acknowledged spend"));
-            anomaly
+            anomaly(self.key.clone(), [spend, read], because)
+                .with(marks::wrong(read, "lacks an acknowledged spend"))
         });
     }
 

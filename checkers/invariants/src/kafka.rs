@@ -47,11 +47,10 @@ use danso_checkers_common::finding::{FindingBuilder, anomaly};
 use danso_checkers_common::known::{Fit, KnownOps};
 use danso_checkers_common::limits::{CheckError, check_memory};
 use danso_checkers_common::spec::{Spec, whole};
-use danso_vocab::codec::remark::RemarkKind;
 use danso_vocab::event::note;
 use danso_vocab::words::counted_as;
 use danso_vocab::{
-    Anomaly, Checker, Finding, History, Limits, Op, ParamSpec, Time, UnknownCause, Value,
+    Anomaly, Checker, Evidence, Finding, History, Limits, Op, ParamSpec, Time, UnknownCause, Value,
 };
 
 use logs::Logs;
@@ -219,8 +218,8 @@ fn report<'h>(
     because: impl FnOnce() -> String,
 ) {
     builder.anomaly(name, || {
-        let explain = RemarkKind::Reasoning.lines(ops.clone().into_iter().map(|op| brief(&op)));
-        Anomaly { explain, ..anomaly(Some(key.into()), ops, because()) }
+        let evidence = ops.clone().into_iter().map(|op| Evidence::Reasoning(brief(&op))).collect();
+        Anomaly { evidence, ..anomaly(Some(key.into()), ops, because()) }
     });
 }
 

@@ -4,7 +4,6 @@
 use danso_checkers_common::brief::brief;
 use danso_checkers_common::figure::{edge, vertex};
 use danso_checkers_common::{finding, marks};
-use danso_vocab::codec::remark::RemarkKind;
 use danso_vocab::figure::{Edge, Graph};
 use danso_vocab::words::{counted_as, joined};
 use danso_vocab::{Anomaly, Figure, Op, Stop, Value};
@@ -118,10 +117,10 @@ fn alternatives(
     let drawn = &cycles[..cycles.len().min(MAX_CASES)];
     let vertices = txns.iter().map(|txn| vertex(evidence.op(*txn), summary(evidence, *txn, drawn)));
     let ops: Vec<_> = txns.iter().map(|txn| evidence.op(*txn)).collect();
-    let mut lines = RemarkKind::Reasoning.lines(lines);
+    let mut lines = Vec::from_iter(lines.into_iter().map(danso_vocab::Evidence::Reasoning));
     lines.extend(mark_of_cycle(&ops, &edges));
     let figure = Some(Figure::Graph(Graph { vertices: vertices.collect(), edges }));
-    Anomaly { explain: lines, figure, ..anomaly(name, None, &[], brief(because)) }
+    Anomaly { evidence: lines, figure, ..anomaly(name, None, &[], brief(because)) }
 }
 
 /// How a text refers to an operation.
@@ -165,14 +164,14 @@ pub(crate) fn txn_steps<'h>(
     let mut anomaly = cycle(name, steps, show, why, txn_name);
     if let Some(Figure::Graph(graph)) = &anomaly.figure {
         let ops: Vec<_> = steps.iter().map(|(txn, _)| show(*txn).0).collect();
-        anomaly.explain.extend(mark_of_cycle(&ops, &graph.edges));
+        anomaly.evidence.extend(mark_of_cycle(&ops, &graph.edges));
     }
     anomaly
 }
 
 /// Marks the transaction that closes a cycle: the last one that misses a write, or else the last of all.
 /// Later readers only reveal the order of the writes.
-fn mark_of_cycle(txns: &[Op<'_>], edges: &[Edge]) -> Option<String> {
+fn mark_of_cycle(txns: &[Op<'_>], edges: &[Edge]) -> Option<danso_vocab::Evidence> {
     let misses = |edge: &Edge| edge.kind == EdgeKinds::RW.label();
     let first = |edge: &Edge| txns[edge.from as usize];
     let is_in_time = |edge: &&Edge| {
@@ -219,9 +218,9 @@ fn cycle<'h, N: Copy>(
         ),
     };
     let mut anomaly = anomaly(name, None, &ops, brief(because));
-    anomaly.explain = RemarkKind::Reasoning.lines(edges.iter().map(|edge| {
+    anomaly.evidence = Vec::from_iter(edges.iter().map(|edge| {
         let (a, b) = (&ids[edge.from as usize], &ids[edge.to as usize]);
-        format!("{a} → {b} ({}): {}", edge.kind, edge.words)
+        danso_vocab::Evidence::Reasoning(format!("{a} → {b} ({}): {}", edge.kind, edge.words))
     }));
     let vertices = steps.iter().map(|(txn, _)| {
         let (op, text) = show(*txn);

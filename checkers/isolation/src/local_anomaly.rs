@@ -2,6 +2,7 @@
 
 use danso_checkers_common::marks;
 use danso_vocab::Anomaly;
+use danso_vocab::Evidence;
 
 use crate::explain::{add_ops, anomaly, format_list};
 use crate::ids::{KeyId, TxnId, ValueId};
@@ -137,12 +138,12 @@ impl LocalAnomaly {
         };
         let mut anomaly = anomaly(self.name(), Some(&key), &ops, because);
         add_ops(&mut anomaly, self.witnesses(txns).into_iter().flatten().map(|txn| txns.op(txn)));
-        anomaly.explain.push(self.mark(txns));
+        anomaly.evidence.push(self.mark(txns));
         anomaly
     }
 
     /// The mark of its wrong transaction.
-    fn mark(&self, txns: &Txns<'_>) -> String {
+    fn mark(&self, txns: &Txns<'_>) -> Evidence {
         let (mut wrong, mut other) = (self.txn, self.other.unwrap_or(self.txn));
         // Of two transactions that did the same, the second should have failed.
         if self.kind == LocalAnomalyKind::LostUpdate

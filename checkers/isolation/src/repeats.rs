@@ -14,10 +14,8 @@ use danso_checkers_common::assignment::{self, Assignment, Conflict, Variable};
 use danso_checkers_common::limits::CheckError;
 use danso_checkers_common::marks;
 use danso_checkers_common::minimize::minimize;
-use danso_vocab::codec::mark::Mark;
-use danso_vocab::codec::remark::RemarkKind;
 use danso_vocab::words::{counted_as, joined};
-use danso_vocab::{Anomaly, Limits};
+use danso_vocab::{Anomaly, Evidence, Limits};
 
 use crate::explain::{add_ops, anomaly};
 use crate::ids::TxnId;
@@ -286,21 +284,18 @@ impl<'s, 'h> WriterSearch<'s, 'h> {
             condition(&cases[0]),
             anomaly.because
         );
-        anomaly.explain.retain(|line| Mark::from_line(line).is_some());
+        anomaly.evidence.retain(|line| matches!(line, Evidence::Mark(_)));
+        let mut lines = Vec::new();
         for case in cases.iter().take(MAX_CASES) {
-            let Anomaly { name, because, explain, .. } = &case.anomaly;
-            anomaly.explain.push(format!("if {} ({name}): {because}", condition(case)));
-            let lines = RemarkKind::read(explain).into_iter().map(|(line, _)| line);
-            let sentences = lines.filter(|line| Mark::from_line(line).is_none());
-            anomaly.explain.extend(sentences.map(|line| format!("  {line}")));
+            let Anomaly { name, because, .. } = &case.anomaly;
+            lines.push(format!("if {} ({name}): {because}", condition(case)));
+            lines.extend(case.anomaly.prose().map(|line| format!("  {line}")));
         }
         if cases.len() > MAX_CASES {
-            anomaly.explain.push(format!(
-                "and {}",
-                counted_as(cases.len() - MAX_CASES, "more case", "more cases")
-            ));
+            let more = counted_as(cases.len() - MAX_CASES, "more case", "more cases");
+            lines.push(format!("and {more}"));
         }
-        anomaly.explain = RemarkKind::Reasoning.lines(anomaly.explain);
+        anomaly.evidence.extend(lines.into_iter().map(Evidence::Reasoning));
         let named = cases.iter().flat_map(|case| {
             case.txns
                 .iter()

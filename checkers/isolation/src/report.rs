@@ -5,8 +5,7 @@ use std::fmt::Display;
 
 use danso_checkers_common::limits::CheckError;
 use danso_checkers_common::marks;
-use danso_vocab::codec::remark::RemarkKind;
-use danso_vocab::{Anomaly, Finding, IsolationLevels, LevelStatus, Name};
+use danso_vocab::{Anomaly, Evidence, Finding, IsolationLevels, LevelStatus, Name};
 
 use crate::levels::{LevelStatuses, Requirement, reported, severity};
 use crate::local_anomaly::{LocalAnomaly, LocalAnomalyKind};
@@ -77,7 +76,7 @@ impl<'r> AnomalyCollector<'r> {
     /// Adds a line to the first anomaly of this name, if one is shown and there is something to add.
     pub(crate) fn add_hint(&mut self, name: &str, hint: impl FnOnce() -> Option<String>) {
         if let Some(anomaly) = self.shown.iter_mut().find(|anomaly| anomaly.name == name) {
-            anomaly.explain.extend(RemarkKind::Advice.lines(hint()));
+            anomaly.evidence.extend(hint().map(Evidence::Advice));
         }
     }
 

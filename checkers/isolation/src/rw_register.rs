@@ -3,7 +3,6 @@
 use danso_checkers_common::known::KnownOps;
 use danso_checkers_common::limits::{CheckError, LimitExceeded};
 use danso_checkers_common::spec::Spec;
-use danso_vocab::codec::remark::RemarkKind;
 use danso_vocab::{Checker, History, Limits, ParamSpec};
 
 use crate::assumptions::Assumptions;
@@ -122,7 +121,7 @@ fn analyze_distinct(
                 add_ops(&mut anomaly, reason.witnesses.iter().map(|txn| evidence.op(*txn)));
                 lines.push(reason.text);
             }
-            anomaly.explain.extend(RemarkKind::Reasoning.lines(lines));
+            anomaly.evidence.extend(lines.into_iter().map(danso_vocab::Evidence::Reasoning));
             anomaly
         });
     }

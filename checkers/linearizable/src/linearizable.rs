@@ -42,7 +42,7 @@ mod beam;
 mod certify;
 mod impossible;
 #[doc(hidden)]
-pub mod live;
+mod live;
 mod object;
 mod object_checker;
 mod overwritten;
@@ -440,7 +440,7 @@ impl Decider {
                 .into_iter()
                 .take(MAX_SHOWN_ANOMALIES)
                 .flat_map(|violation| {
-                    [violation.anomaly].into_iter().chain(violation.earlier.map(|anomaly| *anomaly))
+                    [violation.anomaly].into_iter().chain(violation.earlier).map(|anomaly| *anomaly)
                 })
                 .collect();
             Finding::invalid(name, shown)

@@ -28,10 +28,6 @@ pub use removal::RemovalRules;
 /// The number of steps after which the verifier gives up a refutation.
 pub const MAX_STEPS: u64 = 4_000_000;
 
-/// The name of [`MAX_STEPS`] in earlier releases.
-#[doc(hidden)]
-pub const MOST: u64 = MAX_STEPS;
-
 /// Checks that a proof holds for this history.
 ///
 /// # Errors

@@ -132,7 +132,7 @@ impl TableChecker {
     /// Sagas that may still end are judged last, so that the finding can say if only they are wrong.
     fn decide_run(&self, mut run: Run<'_>, limits: &Limits) -> Finding {
         let decide = |run: &Run<'_>| judge::decide(NAME, &self.table, run, limits);
-        if self.table.has_former_rules || self.table.recovery.is_some() {
+        if self.table.recovery.is_some() {
             return decide(&run);
         }
         run.has_bound = false;

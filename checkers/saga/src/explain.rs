@@ -5,11 +5,10 @@ mod figure;
 pub(crate) mod picture;
 
 use danso_checkers_common::brief::brief;
-use danso_vocab::codec::remark::RemarkKind;
-use danso_vocab::codec::saga_row::{RowResult, SagaRow};
+use danso_vocab::evidence::{RowResult, SagaRow};
 use danso_vocab::figure::Graph;
 use danso_vocab::words::{counted, joined};
-use danso_vocab::{Anomaly, Figure, OpId};
+use danso_vocab::{Anomaly, Evidence, Figure, OpId};
 
 use self::diagram::OUTCOME;
 use self::picture::Picture;
@@ -68,30 +67,32 @@ impl Case<'_> {
         ops.dedup();
         rows.iter_mut().for_each(|(place, row)| row.place = evidence.show(*place));
         self.insert_missing(&mark, &mut rows);
-        let mut explain: Vec<String> =
-            rows.iter().map(|(_, row)| row.to_string()).chain(omitted).collect();
+        let mut facts = Vec::from_iter(omitted);
         if self.all().any(|it| it.attempt == Attempt::Failed && it.uncertainty != Uncertainty::Cut)
         {
-            explain
-                .push("the saga is illegal whether or not its failed attempts took effect".into());
+            facts.push("the saga is illegal whether or not its failed attempts took effect".into());
         }
-        explain.extend(match mark {
+        facts.extend(match mark {
             Mark::Reversed(..) | Mark::Cycle => evidence.caveat(self, None),
             Mark::Missing(gap) => evidence.caveat(self, Some(gap)),
             _ => None,
         });
-        let mut explain = RemarkKind::Fact.lines(explain);
+        let mut anomaly = Anomaly::new(name, because)
+            .with_all(rows.into_iter().map(|(_, row)| row.into()))
+            .with_all(facts.into_iter().map(Evidence::Text));
         let is_overdue = match mark {
             Mark::Missing(gap) => matches!(gap.due, Due::AfterRecovery),
             _ => name == "incomplete-saga",
         };
-        explain.extend(RemarkKind::Advice.lines(evidence.advice(self).filter(|_| is_overdue)));
+        anomaly.evidence.extend(evidence.advice(self).filter(|_| is_overdue).map(Evidence::Advice));
         // The rows do not show which order the journals prove.
         if let Some(graph) = self.journal.and(graph.as_ref()) {
-            explain.extend(RemarkKind::Reasoning.lines(graph_lines(&picture, graph)));
+            anomaly
+                .evidence
+                .extend(graph_lines(&picture, graph).into_iter().map(Evidence::Reasoning));
         }
         let (key, figure) = (Some((*self.saga.id).into()), graph.map(Figure::Graph));
-        Anomaly { name: name.into(), key, ops, because, explain, figure }
+        Anomaly { key, ops, figure, ..anomaly }
     }
 
     /// Its start, its effects and its outcomes, in order of time.

@@ -48,11 +48,12 @@ pub(crate) fn decide(
     let mut totals = Totals { remarks: evidence.remarks(), ..Totals::default() };
     let mut audit = Audit::new(table);
     let (rounding, items) = (log.clock.suspected_resolution(), Items::new(table, log));
-    match items.note(table, log) {
-Some(note) if !table.separates_items => totals.remarks.doubts.push(format!(
-"{note}: either every saga has a wrong item, or these steps need different fields in `item`")),
-note => totals.remarks.notes.extend(note),
-}
+    if let Some(note) = items.note(table, log) {
+        totals.remarks.doubts.push(format!(
+            "{note}: either every saga has a wrong item, or these steps need different fields in \
+             `item`"
+        ));
+    }
     let sagas = Judge { evidence, misnamed: &misnamed, rounding, items };
     for saga in log.sagas.indices() {
         if Idx::index(saga) % POLL_INTERVAL == 0 && limits.stop.is_tripped() {

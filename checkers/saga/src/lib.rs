@@ -19,7 +19,7 @@
 //! | `table` | the table `[saga]` of a test file |
 //! | `effects` | `log.rs` collects the effects of all sagas; `clock.rs` orders them by their timestamps |
 //! | `judge` | the verdict on each saga: it tries the readings of failed attempts with `rules.rs`, `order.rs` and `quantities.rs`. `items.rs` reduces a saga with items to sagas without |
-//! | `explain` | the rows of an anomaly, stored as `danso_vocab::codec::saga_row`, and its figure. `saga.rs` of the reports places them beside the faults |
+//! | `explain` | the rows of an anomaly and its figure. `saga.rs` of the reports places them beside the faults |
 //! | `review` | turns doubts about rows into `unknown` |
 //! | `run` | evidence: the history of a run. `unnamed.rs` handles ids that the server chooses |
 //! | `exports` | evidence: rows of files (`files.rs`, with `window.rs`), and the spans and workflows that the runner converts in `check/load/effects/traces/` |
@@ -81,6 +81,4 @@ pub use exports::workflows::{WorkflowEnd, WorkflowRun, WorkflowTask};
 pub use journals::checker::{SAGA_ORDERS, sagas};
 pub use journals::definition::{AmountFields, Definition, SagaStep, StepKind};
 pub use judge::precedence::{Edge, Event};
-pub use table::{SagaOutcome, SagaTable, TableError};
-#[allow(deprecated, reason = "programs written for the first release name them")]
-pub use {explain::picture::Happening, journals::definition::Ledger, journals::definition::Step};
+pub use table::{SagaOutcome, SagaTable};

@@ -174,7 +174,7 @@ impl<'h> Run<'h> {
     fn read_outcomes(&mut self) -> Result<(UnnamedStarts, Vec<(SagaIdx, String)>), String> {
         let (mut unnamed, mut repeated) = (UnnamedStarts::default(), Vec::new());
         let (mut not_refused, mut accepted) = (FxHashSet::default(), FxHashSet::default());
-        let (mut unknown_words, mut lost, mut is_answered) = (BTreeSet::new(), Vec::new(), false);
+        let (mut lost, mut is_answered) = (Vec::new(), false);
         // The last answer about each saga, if it has no meaning; `None` stands for nil.
         let mut last_words = FxHashMap::<SagaIdx, Option<String>>::default();
         for op in self.history.ops().filter(|op| op.f() == "start" || op.f() == "outcome") {
@@ -229,19 +229,13 @@ impl<'h> Run<'h> {
                     lost.push((at, op.id()));
                     last_words.entry(at).or_default();
                 }
-                None => {
-                    let word = brief(&*result);
-                    unknown_words.insert(word.clone());
-                    last_words.insert(at, Some(word));
-                }
+                None => _ = last_words.insert(at, Some(brief(&*result))),
             }
         }
         // If `outcome` knows no saga at all, it more likely asks in the wrong place.
         let forgotten = last_words.iter().filter(|(_, word)| is_answered && word.is_none());
         self.forgotten = forgotten.map(|(at, _)| Box::from(&*self.log.sagas[*at].id)).collect();
-        if !self.table.has_former_rules {
-            unknown_words = last_words.into_values().flatten().collect();
-        }
+        let unknown_words: BTreeSet<_> = last_words.into_values().flatten().collect();
         let with_effects: FxHashSet<SagaIdx> = self.log.effects.iter().map(|it| it.saga).collect();
         for (at, op) in lost {
             if is_answered && accepted.contains(&at) && !with_effects.contains(&at) {

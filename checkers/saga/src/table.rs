@@ -6,9 +6,9 @@ mod field;
 mod parse;
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::time::Duration;
 
+use danso_config::ConfigError;
 use danso_vocab::Value;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -102,28 +102,6 @@ impl Reported {
     }
 }
 
-/// Why a table is invalid: the released form of a `ConfigError`, which [`SagaTable::parse`] returns.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub struct TableError {
-    /// The keys and positions that lead to the invalid value.
-    pub path: Vec<String>,
-    /// What is wrong with it.
-    pub why: String,
-}
-
-impl fmt::Display for TableError {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.write_str("saga")?;
-        for part in &self.path {
-            match part.parse::<usize>() {
-                Ok(position) => write!(out, "[{position}]")?,
-                Err(_) => write!(out, ".{part}")?,
-            }
-        }
-        write!(out, ": {}", self.why)
-    }
-}
-
 /// A kind of saga, and how its effects and outcomes are read. Sets of steps are bit masks.
 #[derive(Clone, Debug)]
 pub struct SagaTable {
@@ -140,16 +118,12 @@ pub struct SagaTable {
     deadline: Option<Duration>,
     pub(crate) promise: Promise,
     pub(crate) rows: Option<Rows>,
-    /// Whether it belongs to a plan in which every status must be defined, and no compensation needs its step.
-    pub(crate) has_former_rules: bool,
     pub(crate) max_skew: Option<Duration>,
     pub(crate) export: Option<Export>,
     /// Whether all timestamps of a run come from one clock.
     pub(crate) shared_clock: bool,
     /// Whether the services also have effects that the run did not cause.
     pub(crate) shared_data: bool,
-    /// Whether steps that name one field may each have their own items, as in earlier plans.
-    pub(crate) separates_items: bool,
 }
 
 /// An entry of `steps`.
@@ -415,10 +389,11 @@ impl SagaTable {
     }
 
     /// Reads `[saga]` from a text whose syntax is known to be valid.
-    pub(crate) fn from_toml(text: &str) -> Result<SagaTable, TableError> {
+    pub(crate) fn from_toml(text: &str) -> Result<SagaTable, ConfigError> {
         let file = toml::from_str::<danso_vocab::codec::json::FromJson>(text);
-        let file = file.map_err(|error| TableError { path: Vec::new(), why: error.to_string() })?;
+        let file = file.map_err(|error| ConfigError::new(error.to_string()))?;
         Self::parse(file.0.get("saga").and_then(Value::map).unwrap_or(&BTreeMap::new()))
+            .map_err(|error| error.at("saga"))
     }
 }
 

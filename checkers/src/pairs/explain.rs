@@ -2,13 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use danso_vocab::stored::FieldRow;
-
 use super::ids::DISTINCT;
 use super::observation::{Observation, Reply};
 use super::orders::SerialOrders;
 use super::pattern::{ABSENT, Difference};
 use danso_checkers_common::paths::general;
+use danso_vocab::evidence::FieldRow;
 
 /// The most differences from one order that are shown.
 const MAX_DIFFERENCES: usize = 20;

@@ -37,7 +37,7 @@ fn verdicts_are_the_known_ones() {
         }
         if std::env::var_os("DANSO_SHOW").is_some() && !finding.anomalies.is_empty() {
             println!("{name}: {}: {}", finding.anomalies[0].name, finding.reason);
-            finding.anomalies[0].explain.iter().for_each(|line| println!("    {line}"));
+            finding.anomalies[0].lines().iter().for_each(|line| println!("    {line}"));
         }
     }
     println!("{files} histories in {spent:.1?}: {names:?}");

@@ -30,15 +30,15 @@ pub mod target {
 /// The data types: histories, models, faults, plans and verdicts, and their stored formats.
 pub mod vocab {
     pub use danso_vocab::{
-        Access, Anomaly, AnyOf, Call, Certificate, Checker, DataFlow, Event, Fault, FaultId,
-        Figure, Finding, Generator, History, HistoryBuilder, IllFormed, Injection, IsolationLevel,
-        IsolationLevels, LevelStatus, Limits, LiveChecker, LiveViolation, Marks, Model, Name,
-        NodeId, Nodes, Nondeterministic, Note, Op, OpId, OpSpec, Outcome, ParamError, ParamSpec,
-        Params, Parts, Plan, Process, Progress, RegisterAccess, Results, Ret, Rng, Schedule, Start,
-        Status, Step, Stop, Ties, Time, Timestamp, Unit, UnknownCause, Value, Verdict, Wording,
-        WorkerInfo, Workload, call, certificate, checker, event, fault, figure, generator, history,
-        isolation, model, plan, point, results, rng, suggest, time, traffic, value, verdict,
-        warning, workload,
+        Access, Anomaly, AnyOf, Call, Certificate, Checker, DataFlow, Event, Evidence, Fault,
+        FaultId, Figure, Finding, Generator, History, HistoryBuilder, IllFormed, Injection,
+        IsolationLevel, IsolationLevels, LevelStatus, Limits, LiveChecker, LiveViolation, Marks,
+        Model, Name, NodeId, Nodes, Nondeterministic, Note, Op, OpId, OpSpec, Outcome, ParamError,
+        ParamSpec, Params, Parts, Plan, Process, Progress, RegisterAccess, Ret, Rng, Schedule,
+        Start, Status, Step, Stop, Ties, Time, Timestamp, Unit, UnknownCause, Value, Verdict,
+        Wording, WorkerInfo, Workload, call, certificate, checker, event, fault, figure, generator,
+        history, isolation, model, plan, point, results, rng, suggest, time, traffic, value,
+        verdict, warning, workload,
     };
     #[doc(hidden)]
     pub use danso_vocab::{fuzz, live};

@@ -175,7 +175,7 @@ pub(crate) fn observation(
 mod tests {
     use std::collections::BTreeSet;
 
-    use danso_record::{Symptom, released};
+    use danso_record::Symptom;
     use danso_vocab::Verdict;
 
     use super::*;
@@ -185,7 +185,7 @@ mod tests {
         let folder = danso_testing::root().join("harness/cli/tests/it/stored").join(name);
         let read = |file| std::fs::read(folder.join(file)).unwrap();
         let plan = danso_migrate::plan(&read("plan.json")).unwrap();
-        let judgement = released::read(&read("results.json")).unwrap();
+        let judgement = danso_migrate::results(&read("results.json")).unwrap();
         let run = seen(&folder, &plan, &judgement, true).unwrap();
         (run, judgement.anomalies().map(|anomaly| Symptom::exact(anomaly).to_string()).collect())
     }

@@ -36,6 +36,6 @@ pub(crate) fn judge(history: &History, plan: &Plan) -> Option<Finding> {
         1.0 => format!("{reported}, but all must"),
         _ => format!("{reported}, a share of {share:.4}, but {wanted} must"),
     };
-    let anomaly = Anomaly { ops: others, ..Anomaly::new(UNAVAILABLE, because, Vec::new()) };
+    let anomaly = Anomaly { ops: others, ..Anomaly::new(UNAVAILABLE, because) };
     Some(Finding::invalid(NAME, vec![anomaly]))
 }

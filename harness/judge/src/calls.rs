@@ -13,7 +13,7 @@ mod trial;
 mod waiting;
 
 use danso_record::{Anomaly, Record};
-use danso_vocab::codec::call_row::CallRow;
+use danso_vocab::evidence::CallRow;
 use danso_vocab::point::LoggedCall;
 use danso_vocab::scenario::Scenario;
 

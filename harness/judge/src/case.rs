@@ -1,5 +1,6 @@
 //! [`Case`]: what the judge knows besides the findings of the checkers.
 
+use danso_record::anomaly::is_final_outage;
 use danso_record::excuse::{self, Excuse};
 use danso_record::notes::{LimitUse, Phase, Recorded};
 use danso_record::{Anomaly, Timeline, fault_kind};
@@ -49,7 +50,7 @@ impl<'a> Case<'a> {
         let end = self.history.end();
         match (&anomaly.failure, last) {
             (Some(failure), _) => (failure.time, failure.time),
-            (None, Some(op)) if !anomaly.is_final_outage() => {
+            (None, Some(op)) if !is_final_outage(anomaly) => {
                 (op.inv_time(), op.res_time().unwrap_or(end))
             }
             (None, _) => (self.timeline.phase(Phase::End).unwrap_or(end), end),

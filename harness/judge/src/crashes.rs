@@ -3,13 +3,14 @@
 use std::cmp::Reverse;
 use std::time::Duration;
 
-use danso_record::anomaly::{CRASHED, NOT_RECOVERED, NodeFailure};
-use danso_record::evidence::Source;
+use danso_record::anomaly::{CRASHED, NOT_RECOVERED};
 use danso_record::excuse::{self, Excuse};
 use danso_record::notes::{Exit, NodeNote, Phase, Stuck};
 use danso_record::suspects::{self, CRASHES};
 use danso_record::timeline::{NodeEvent, Nodes};
 use danso_record::{Anomaly, Evidence, fault, fault_kind, inert};
+use danso_vocab::anomaly::NodeFailure;
+use danso_vocab::evidence::Source;
 use danso_vocab::results::FaultReport;
 use danso_vocab::{FaultId, Injection, NodeId, Op, Time};
 
@@ -325,7 +326,7 @@ impl<'a> Run<'a> {
         time: Time,
     ) -> Anomaly {
         let output = Source::Node.lines(&Vec::from_iter(output.lines()));
-        let Some(node) = node else { return Anomaly::new(name, because, output) };
+        let Some(node) = node else { return Anomaly::new(name, because).with_all(output) };
         let timeline = self.case.timeline;
         let last_crash = timeline.faults.injected.iter().rfind(|fault| {
             fault.time <= time && CRASHES.contains(&fault.what.kind) && fault.nodes.contains(&node)
@@ -348,7 +349,7 @@ impl<'a> Run<'a> {
             point: hit.map(|hit| hit.point.to_owned()),
             fatal_line: None,
         };
-        Anomaly { failure: Some(failure), ..Anomaly::new(name, because, evidence) }
+        Anomaly { failure: Some(failure), ..Anomaly::new(name, because).with_all(evidence) }
     }
 
     /// Whether `node` has crashed, and no fault may have damaged the data or changed the members

@@ -7,8 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use danso_record::fault::{RequiredEffect, expects_failover, is_action};
-use danso_vocab::results::FaultReport;
-use danso_vocab::stored::FaultStatus;
+use danso_vocab::results::{FaultReport, FaultStatus};
 use danso_vocab::{Injection, Plan, Start};
 
 use super::status::JudgedFault;
@@ -26,7 +25,7 @@ const MAX_NOT_REACHED: usize = 2;
 /// Whether an injection was left out because its point was not reached. The run may still count,
 /// since it cannot be known in advance how often a node makes a call.
 pub(crate) fn is_left_out(fault: &JudgedFault) -> bool {
-    matches!(fault.status(), FaultStatus::NotReached | FaultStatus::Skipped)
+    matches!(fault.status, FaultStatus::NotReached | FaultStatus::Skipped)
 }
 
 /// Each planned injection that was not left out, with its result.
@@ -39,7 +38,7 @@ fn planned<'a>(
 
 /// The faults that began and were never healed, even if danso drew them.
 pub(crate) fn never_healed(faults: &[JudgedFault]) -> Vec<String> {
-    described(faults.iter().filter(|fault| fault.status() == FaultStatus::NeverHealed))
+    described(faults.iter().filter(|fault| fault.status == FaultStatus::NeverHealed))
 }
 
 /// Why the faults have not tested the system; empty if they have.
@@ -101,7 +100,7 @@ pub(crate) fn summary(plan: &Plan, faults: &[JudgedFault]) -> String {
     let unchecked =
         planned(plan, faults).filter(|(i, fault)| fault.took_effect() && i.fault.is_unchecked());
     let (total, unchecked) = (faults.len(), unchecked.count());
-    let applied = faults.iter().filter(|fault| fault.status() == FaultStatus::Applied).count();
+    let applied = faults.iter().filter(|fault| fault.status == FaultStatus::Applied).count();
     let effective = total - unchecked - applied - without.len() - left_out;
     let mut summary = format!("{effective} of {total} faults took effect");
     let injected = "injected without a check of their effect";
@@ -126,7 +125,7 @@ pub(crate) fn summary(plan: &Plan, faults: &[JudgedFault]) -> String {
 
 /// A sentence for each of the first points that were not reached.
 fn not_reached(faults: &[JudgedFault]) -> Vec<String> {
-    let missed = faults.iter().filter(|it| it.status() == FaultStatus::NotReached);
+    let missed = faults.iter().filter(|it| it.status == FaultStatus::NotReached);
     let mut seen = BTreeSet::new();
     let missed: Vec<_> = missed.filter(|fault| seen.insert(&fault.effect)).collect();
     let named = missed.iter().take(MAX_NOT_REACHED);
@@ -146,7 +145,7 @@ fn required_without_effect<'a>(plan: &'a Plan, faults: &'a [JudgedFault]) -> Vec
     let effective = planned(plan, faults).filter(|(_, fault)| fault.took_effect());
     let triggered: BTreeSet<_> = effective.filter_map(trigger).collect();
     let without = planned(plan, faults).filter(|&(injection, fault)| {
-        let open = fault.status() == FaultStatus::NeverHealed;
+        let open = fault.status == FaultStatus::NeverHealed;
         let excused = || {
             RequiredEffect::from_fault(&injection.fault) != RequiredEffect::Each
                 || trigger((injection, fault)).is_some_and(|it| triggered.contains(&it))

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use danso_record::judgement::Expectation;
 use danso_record::{Judgement, Symptom};
-use danso_vocab::stored::Expectation;
 use danso_vocab::{Plan, Verdict};
 
 use crate::plan::point_of;
@@ -28,9 +28,9 @@ pub fn expectation(plan: &Plan, judgement: &Judgement) -> Result<(), String> {
         let found: Vec<_> = found.into_iter().collect();
         return Err(format!("expected {}, found {}", wanted(plan), found.join(", ")));
     }
-    // The run has compared its symptoms, which the results of earlier releases lack.
-    match judgement.facts().expectation {
-        Some(Expectation::NotMet(why)) if !finding(plan).is_empty() => Err(why),
+    // The run has compared its symptoms.
+    match &judgement.expectation {
+        Some(Expectation::NotMet(why)) if !finding(plan).is_empty() => Err(why.clone()),
         _ => Ok(()),
     }
 }

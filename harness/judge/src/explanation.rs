@@ -28,13 +28,14 @@ mod transactions;
 mod trial;
 
 use danso_checkers::eventual::documents;
-use danso_record::anomaly::{NO_RECOVERY, NOT_RECOVERED, NodeFailure};
+use danso_record::anomaly::{NO_RECOVERY, NOT_RECOVERED, is_final_outage};
 use danso_record::explanation::{Explanation, ExplanationStep};
 use danso_record::notes::{FailedRehearsal, NodeNote};
 use danso_record::suspects::Candidates;
 use danso_record::{Anomaly, AnomalyCount, Judgement, Record, Symptom, catalog, inert};
 use danso_vocab::Verdict;
-use danso_vocab::codec::mark::MarkKind;
+use danso_vocab::anomaly::NodeFailure;
+use danso_vocab::evidence::MarkKind;
 use danso_vocab::scenario::Scenario;
 
 use self::operations::LostAppend;
@@ -83,7 +84,7 @@ pub fn explain(record: &Record<'_>) -> Vec<Explanation> {
     let is_outage = |it: &&mut Explanation| ["", NO_RECOVERY, NOT_RECOVERED].contains(&&*it.name);
     if let Some((explanation, node)) = explanations.iter_mut().find(is_outage).zip(silent_node) {
         let anomaly = record.judgement.anomalies().nth(explanation.anomaly);
-        if anomaly.is_some_and(Anomaly::is_final_outage)
+        if anomaly.is_some_and(is_final_outage)
             && let Some(proof) = node.proof(record)
             && Candidates::new(record, &proof.occurrence).all.is_empty()
         {

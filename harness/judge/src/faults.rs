@@ -8,8 +8,7 @@ use danso_record::notes::NodeNote;
 use danso_record::timeline::InjectedFault;
 use danso_record::{Timeline, fault};
 use danso_vocab::point::PointTable;
-use danso_vocab::results::FaultReport;
-use danso_vocab::stored::FaultStatus;
+use danso_vocab::results::{FaultReport, FaultStatus};
 use danso_vocab::stored::trigger::Trigger;
 use danso_vocab::{History, Injection, NodeId, Plan, Start, Time};
 
@@ -45,24 +44,23 @@ impl Run<'_> {
         // A node begins to shut down when it is asked to.
         let is_shutdown = fault::is_shutdown(&injection.fault);
         let start = injected.map(|fault| if is_shutdown { fault.began() } else { fault.time });
+        let (status, effect) = match injected.zip(start) {
+            Some((fault, start)) => (status(fault), self.effect(fault, start)),
+            None => {
+                let (status, why) = self.why_not_injected(injection);
+                (status, status.effect(&why))
+            }
+        };
         let report = FaultReport {
             id: injection.id,
             kind: fault::label(&injection.fault).into(),
             nodes: injected.map(|fault| fault.nodes.to_vec()).unwrap_or_default(),
             start,
             stop: injected.and_then(InjectedFault::healed),
-            bit: injected.is_some_and(InjectedFault::took_effect),
-            effect: injected
-                .zip(start)
-                .map(|(fault, start)| self.effect(fault, start))
-                .unwrap_or_default(),
+            status,
+            effect,
         };
-        let mut fault = JudgedFault::new(report, fault::is_action(&injection.fault));
-        if injected.is_none() {
-            let (status, why) = self.why_not_injected(injection);
-            fault.omit(status, &why);
-        }
-        fault
+        JudgedFault::new(report, fault::is_action(&injection.fault))
     }
 
     /// What a fault did, in words.
@@ -115,6 +113,16 @@ impl Run<'_> {
             points::never_began(trigger, &self.labels)
                 .unwrap_or((FaultStatus::NeverBegan, "never began".to_owned()))
         }
+    }
+}
+
+/// What became of a fault that was injected.
+fn status(fault: &InjectedFault<'_>) -> FaultStatus {
+    match fault.healing {
+        None => FaultStatus::NeverHealed,
+        Some((_, healed)) if healed.is_only_applied() => FaultStatus::Applied,
+        Some((_, healed)) if healed.took_effect => FaultStatus::TookEffect,
+        Some(_) => FaultStatus::NoEffect,
     }
 }
 

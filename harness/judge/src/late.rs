@@ -7,7 +7,7 @@ use danso_record::anomaly::STILL_OPEN;
 use danso_record::notes::Phase;
 use danso_record::notes::late::{Ending, Wait};
 use danso_record::{Anomaly, Evidence, Finding, inert};
-use danso_vocab::codec::mark::MarkKind;
+use danso_vocab::evidence::Mark;
 use danso_vocab::words::{counted, joined, seconds};
 use danso_vocab::{Plan, Verdict};
 use danso_workloads::{custom, late};
@@ -149,8 +149,8 @@ fn explain_alternation(anomaly: &mut Anomaly, found: &Alternation<'_>) {
     );
     anomaly.ops = reads.iter().rev().map(|op| op.id()).collect();
     anomaly.evidence = vec![
-        Evidence::Mark(MarkKind::Related.mark(between.id(), "another result")),
-        Evidence::Mark(MarkKind::Wrong.mark(last.id(), "the first result again")),
+        Mark::related(between.id(), "another result").into(),
+        Mark::wrong(last.id(), "the first result again").into(),
         Evidence::Text(
             "several replicas answer through one node, so it is unknown which one is wrong"
                 .to_owned(),

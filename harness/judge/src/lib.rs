@@ -49,14 +49,12 @@ mod unchecked;
 mod unrecorded;
 mod unsupported;
 
-use danso_record::evidence::Source;
 use danso_record::notes::Phase;
-use danso_record::{Anomaly, Evidence, Finding, Judgement, Timeline};
+use danso_record::{Finding, Judgement, Timeline};
 use danso_vocab::scenario::Scenario;
 use danso_vocab::{History, Plan, Verdict};
 
 use self::case::Case;
-use self::examined::Examined;
 use self::plan::Operation;
 pub use self::reason::align_reason;
 use self::reason::reason;
@@ -101,52 +99,25 @@ pub fn judge(
         counts: history.counts().into_iter().map(|(f, counts)| (f.to_owned(), counts)).collect(),
         interrupted,
         seed: plan.map(|plan| plan.seed),
+        release: env!("CARGO_PKG_VERSION").to_owned(),
         ..Judgement::default()
     };
     add_pairs(history, &mut judgement);
     judgement
 }
 
-/// Adds what the anomalies of a [partial](Judgement::is_partial) judgement lack. Verdicts and texts
-/// stay as they were stored.
-pub fn complete(history: &History, plan: &Plan, judgement: &mut Judgement) {
-    if !judgement.is_partial || judgement.verdict != Verdict::Invalid {
-        return;
-    }
+/// The findings of a run about its checks, logs, assertions and nodes, which need no checker.
+pub fn system_findings(history: &History, plan: &Plan) -> Vec<Finding> {
     let timeline = &Timeline::new(history);
     let plan = plan;
     let faults = &faults::reports(history, timeline, plan);
     let case = Case { history, timeline, plan: Some(plan), ops: &[], faults, interrupted: None };
-    for Examined { finding, .. } in system::examine(case).into_iter().chain(crashes::examine(case))
-    {
-        let stored =
-            judgement.findings.iter_mut().filter(|stored| stored.checker == finding.checker);
-        for (stored, again) in
-            stored.flat_map(|stored| &mut stored.anomalies).zip(finding.anomalies)
-        {
-            if stored.name == again.name {
-                adopt(stored, again);
-            }
-        }
-    }
-    add_pairs(history, judgement);
+    let examined = system::examine(case).into_iter().chain(crashes::examine(case));
+    examined.map(|examined| examined.finding).collect()
 }
 
-/// Gives a stored anomaly the data of the same one that was found `again`.
-fn adopt(stored: &mut Anomaly, again: Anomaly) {
-    // The lines of a crash were all read as output, but danso has added some.
-    for evidence in &mut stored.evidence {
-        if let Evidence::Output(Source::Node, line) = evidence {
-            let same = again.evidence.iter().find(|other| other.to_string() == *line);
-            *evidence = same.cloned().unwrap_or_else(|| Evidence::Text(line.clone()));
-        }
-    }
-    stored.subject = again.subject;
-    stored.failure = again.failure;
-    stored.is_output_cut = again.is_output_cut;
-}
-
-fn add_pairs(history: &History, judgement: &mut Judgement) {
+/// Gives each anomaly the pair of operations in whose trial it arose.
+pub fn add_pairs(history: &History, judgement: &mut Judgement) {
     // The rule "pairs" reports damaged notes.
     let scenarios = Scenario::from_history(history).unwrap_or_default();
     for anomaly in judgement.anomalies_mut() {

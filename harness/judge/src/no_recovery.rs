@@ -17,13 +17,13 @@ mod quiet_period;
 mod tests;
 
 use danso_record::anomaly::NO_RECOVERY;
-use danso_record::evidence::Source;
 use danso_record::notes::Recorded;
 use danso_record::notes::inspection::CheckResult;
 use danso_record::notes::late::{AGREEING_ROUNDS, Ending, Wait};
 use danso_record::notes::recovery::{Attempts, Kind, OutageRate, Recovery, Reliability, describe};
 use danso_record::planned::check_name;
 use danso_record::{Anomaly, Evidence, Finding};
+use danso_vocab::evidence::Source;
 use danso_vocab::stored::{Promise, Rules};
 use danso_vocab::{Op, Plan, Value, Verdict};
 
@@ -173,7 +173,7 @@ fn partial(rules: Rules, kind: &Kind, key: Option<&Value>, attempts: &Attempts) 
         before.all,
         recovery::errors(attempts)
     );
-    Failure { anomaly: Anomaly::new(NO_RECOVERY, because, Vec::new()), doubt: Some(doubt) }
+    Failure { anomaly: Anomaly::new(NO_RECOVERY, because), doubt: Some(doubt) }
 }
 
 /// How a test without a deadline of its own gets a verdict.
@@ -230,7 +230,7 @@ fn of_operation(
         anomaly: Anomaly {
             ops,
             key: key.cloned(),
-            ..Anomaly::new(NO_RECOVERY, because, vec![Evidence::Text(legend.to_owned())])
+            ..Anomaly::new(NO_RECOVERY, because).with(Evidence::Text(legend.to_owned()))
         },
         doubt: errors.doubt(faults, attempts),
     }
@@ -256,7 +256,7 @@ fn backlogs(case: Case<'_>, plan: &Plan, rules: Rules) -> Vec<Failure> {
             ops,
             key,
             is_output_cut: result.lacks_output(),
-            ..Anomaly::new(NO_RECOVERY, because, Source::Stdout.lines(&result.output))
+            ..Anomaly::new(NO_RECOVERY, because).with_all(Source::Stdout.lines(&result.output))
         };
         let doubt = (last == changed).then_some("the check has reported it only once");
         Some(Failure { anomaly, doubt })

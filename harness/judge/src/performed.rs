@@ -3,8 +3,8 @@
 
 use danso_record::Finding;
 use danso_record::fault::is_action;
+use danso_vocab::results::FaultStatus;
 use danso_vocab::scenario::PairReport;
-use danso_vocab::stored::FaultStatus;
 use danso_vocab::{Injection, Plan, Verdict};
 
 use crate::case::Case;
@@ -34,7 +34,7 @@ fn reduced(case: Case<'_>) -> Option<Plan> {
     let effective = planned
         .iter()
         .zip(case.faults)
-        .filter(|(_, fault)| fault.took_effect() || fault.status() == FaultStatus::NeverHealed);
+        .filter(|(_, fault)| fault.took_effect() || fault.status == FaultStatus::NeverHealed);
     let effective: Vec<_> = effective.map(|(injection, _)| injection.clone()).collect();
     // Of faults that wait for events, none is required anyway.
     let is_timed = planned.iter().all(|injection| injection.fault.trigger.is_timed());

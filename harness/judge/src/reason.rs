@@ -52,7 +52,7 @@ mod tests {
 
     #[test]
     fn the_reason_describes_the_anomaly_of_the_headline() {
-        let anomaly = |name: &'static str| Anomaly::new(name, format!("a {name}"), Vec::new());
+        let anomaly = |name: &'static str| Anomaly::new(name, format!("a {name}"));
         let mut checked =
             Finding::invalid("checker", vec![anomaly("stale-read"), anomaly("lost-write")]);
         checked.reason += "; a remark";

@@ -5,7 +5,7 @@ use danso_record::Anomaly;
 use danso_record::fault::RequiredEffect;
 use danso_vocab::event::note;
 use danso_vocab::plan::{LoadPlan, TargetPlan, WorkloadPlan};
-use danso_vocab::results::FaultReport;
+use danso_vocab::results::{FaultReport, FaultStatus};
 use danso_vocab::{
     Call, Event, Fault, FaultId, Injection, IsolationLevels, Name, NodeId, Nodes, Note, Outcome,
     Process, Schedule, Start, Time, Value,
@@ -311,6 +311,16 @@ fn half_of_the_drawn_faults_and_one_of_each_named_kind_must_take_effect() {
 }
 
 #[test]
+fn the_note_of_a_healing_says_whether_its_fault_was_only_applied() {
+    let mut events = with_fault(0, true);
+    let effect = FaultStatus::Applied.effect("reported");
+    let heal = Value::from_entries([("bit", true.into()), ("effect", effect.into())]);
+    events[2] = Event::Note(Note::new(note::HEAL, heal).fault(FaultId(0)));
+    let judgement = judged(events, &plan(vec![Start::At(Time(1))]));
+    assert_eq!(judgement.faults[0].status, FaultStatus::Applied);
+}
+
+#[test]
 fn a_fault_that_was_only_applied_is_counted_separately() {
     let faults = with_drawn(&[("kill", false, true), ("partition", false, true)]).faults;
     let mut faults: Vec<_> = faults.into_iter().map(|it| JudgedFault::new(it, false)).collect();
@@ -319,7 +329,7 @@ fn a_fault_that_was_only_applied_is_counted_separately() {
         (1, "1 of 2 faults took effect, 1 more applied, not observed"),
         (0, "all faults were applied, not observed"),
     ] {
-        faults[i].report.effect = format!("{}: reported", FaultReport::NOT_OBSERVED);
+        faults[i].report.status = FaultStatus::Applied;
         assert_eq!(super::effects::summary(&plan, &faults), summary);
     }
 }
@@ -398,13 +408,13 @@ fn a_fault_that_another_one_masks_needs_no_effect_of_its_own() {
 
 #[test]
 fn a_run_with_many_kinds_of_faults_may_miss_one() {
-    let fault = |id: u32, kind: &'static str, bit: bool| FaultReport {
+    let fault = |id: u32, kind: &'static str, took_effect: bool| FaultReport {
         id: FaultId(id),
         kind: kind.into(),
         nodes: vec![NodeId(1)],
         start: Some(Time(1)),
         stop: Some(Time(2)),
-        bit,
+        status: if took_effect { FaultStatus::TookEffect } else { FaultStatus::NoEffect },
         effect: String::new(),
     };
     let mut faults = vec![JudgedFault::new(fault(0, "loss", false), false)];

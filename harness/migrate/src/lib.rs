@@ -4,6 +4,8 @@
 pub mod corpus;
 pub mod names;
 mod plan;
+mod results;
 pub mod test_file;
 
 pub use self::plan::plan;
+pub use self::results::{complete, is_incomplete, results};

@@ -19,8 +19,7 @@ use std::time::Duration;
 use danso_checkers::late::{MISSING, STATES};
 use danso_record::stat::ONLY_INITIAL_STATE;
 use danso_reports::inert_line;
-use danso_vocab::codec::remark::RemarkKind;
-use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Name, Op, Verdict};
+use danso_vocab::{Anomaly, Checker, Evidence, Finding, History, Limits, Name, Op, Verdict};
 
 use self::object::{Object, Orders};
 use self::replay::{Replay, ask, next_states};
@@ -223,8 +222,8 @@ impl Convergence {
         );
         let shown: Vec<_> = reads.iter().chain(&writes).collect();
         let ops = shown.iter().map(|op| op.id()).collect();
-        let explain = RemarkKind::Reasoning.lines(shown.into_iter().map(line));
-        Anomaly { name: WRONG_FINAL_STATE.into(), key, ops, because, explain, figure: None }
+        let evidence = shown.into_iter().map(line).map(Evidence::Reasoning).collect();
+        Anomaly { key, ops, evidence, ..Anomaly::new(WRONG_FINAL_STATE, because) }
     }
 }
 
@@ -240,9 +239,10 @@ fn divergence(reads: [Op<'_>; 2]) -> Anomaly {
         key,
         ops: reads.map(Op::id).into(),
         because: format!("the final reads{of_key} differ: {one} and {other}"),
-        explain: RemarkKind::Reasoning
-            .lines(reads.map(|op| inert_line(&op.to_string(), MAX_CHARS))),
-        figure: None,
+        evidence: reads
+            .map(|op| Evidence::Reasoning(inert_line(&op.to_string(), MAX_CHARS)))
+            .into(),
+        ..Anomaly::default()
     }
 }
 

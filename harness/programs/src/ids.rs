@@ -18,8 +18,9 @@ use std::time::{Duration, Instant};
 
 use danso_checkers::linearizable::ANOMALIES;
 use danso_checkers::shrink::{Restricted, restrict, shrink_any};
-use danso_vocab::codec::remark::RemarkKind;
-use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, Progress, Status, Verdict};
+use danso_vocab::{
+    Anomaly, Checker, Evidence, Finding, History, Limits, Op, Progress, Status, Verdict,
+};
 
 use crate::decide::{Decision, INSEPARABLE, NAME, needs_guess, original};
 use crate::guesses;
@@ -206,7 +207,7 @@ fn solve(decision: &Decision<'_>, part: &mut Part<'_>) -> Result<(), Failure> {
             let mut anomaly = anomaly(decision, history, op, closest.as_ref())?;
             let mut facts = vec![explain::unknown_outcomes(history, op, part.unknown)];
             facts.extend(closest.is_none().then(|| explain::not_replayed(by_summary)));
-            anomaly.explain.extend(RemarkKind::Fact.lines(facts));
+            anomaly.evidence.extend(facts.into_iter().map(Evidence::Text));
             Finding::invalid(NAME, vec![anomaly])
         }
     };

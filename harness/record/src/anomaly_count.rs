@@ -6,10 +6,11 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use danso_vocab::Finding;
 use danso_vocab::Verdict;
 use danso_vocab::words::number;
 
-use crate::judgement::{Finding, Judgement};
+use crate::judgement::Judgement;
 
 /// A number of anomalies. Displays as `4`, or as `4 shown of 18` if some are not shown.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

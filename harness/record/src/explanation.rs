@@ -2,7 +2,7 @@
 //! results, and stored beside them in `results.json` for those who have only that file.
 
 use danso_vocab::Time;
-use danso_vocab::stored::FieldRow;
+use danso_vocab::evidence::FieldRow;
 use serde::{Deserialize, Serialize};
 
 /// The events that lead to one anomaly. No text in it can affect a terminal.

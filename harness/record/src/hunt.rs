@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use danso_vocab::Verdict;
-use danso_vocab::codec::call_row::CallRow;
+use danso_vocab::evidence::CallRow;
 
 use crate::explanation::Explanation;
 use crate::{Symptom, inert};

@@ -1,14 +1,13 @@
 //! [`Judgement`]: the verdict of a run or a history, with its findings and all its doubts.
 
 use std::collections::BTreeMap;
+use std::fmt;
 
 use danso_vocab::history::Counts;
 use danso_vocab::results::FaultReport;
-use danso_vocab::stored::RunFacts;
-use danso_vocab::{IsolationLevels, Name, Verdict};
+use danso_vocab::{Anomaly, Finding, IsolationLevels, Name, Verdict};
 use serde::{Deserialize, Serialize};
 
-use crate::anomaly::Anomaly;
 use crate::explanation::Explanation;
 
 /// Everything that is known after a run or a check; stored as `results.json`.
@@ -25,9 +24,6 @@ pub struct Judgement {
     /// Whether an `unknown` run would be `valid` if its plan had asked only for the faults that took
     /// effect, or for the pairs that it had time for.
     pub is_valid_as_performed: bool,
-    /// Whether it was read from the results of a release that stored no judgement. Its anomalies
-    /// then lack their subjects, pairs and failures, which only the history has.
-    pub is_partial: bool,
     /// The explanation of each kind of anomaly, the clearest first.
     pub explanations: Vec<Explanation>,
     /// The levels that the history allows, by the name of the checker that decided them.
@@ -42,23 +38,39 @@ pub struct Judgement {
     pub seed: Option<u64>,
     /// The command that reproduces it.
     pub reproduce: String,
-    /// The machine, the versions and the network, as text.
+    /// The version of danso that gave it.
+    pub release: String,
+    /// The wall-clock time of the history's time 0, in the format of RFC 3339.
+    pub time_zero: Option<String>,
+    /// The warnings of its run.
+    pub warnings: Vec<String>,
+    /// How the run compares with its plan, if that expects another verdict than `valid`.
+    pub expectation: Option<Expectation>,
+    /// The absolute path of the test file, if the run was planned from one.
+    pub test_file: Option<String>,
+    /// How long before time 0 the clock of the traffic log began, in ns.
+    pub traffic_lead: Option<u64>,
+    /// The machine, the versions and the network, as text for people.
     pub environment: BTreeMap<String, String>,
 }
 
-/// The result of one checker, or of one rule of the judge.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Finding {
-    /// The name of the checker, or of the finding of the rule.
-    pub checker: Name,
-    /// Its verdict.
-    pub verdict: Verdict,
-    /// Why that is not `valid`, or what was decided.
-    pub reason: String,
-    /// At least one if it is `invalid`. A checker of levels also shows why others do not hold.
-    pub anomalies: Vec<Anomaly>,
-    /// What it has counted.
-    pub stats: BTreeMap<Name, u64>,
+/// How a run compares with the verdict that its plan expects, with the explanation.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Expectation {
+    /// Nothing contradicts the plan.
+    Met(String),
+    /// The run has another verdict, or other anomalies.
+    NotMet(String),
+}
+
+impl fmt::Display for Expectation {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Expectation::Met(text) => out.write_str(text),
+            Expectation::NotMet(text) => write!(out, "not met: {text}"),
+        }
+    }
 }
 
 /// What makes a run `unknown`, from the least serious. A hunt treats each differently.
@@ -87,7 +99,7 @@ pub struct Doubt {
 }
 
 impl Doubt {
-    /// What usually removes it. `None` if its reason says that, or its rule is of a later release.
+    /// What usually removes it. `None` if its reason says that, or its rule is not known.
     pub fn remedy(&self) -> Option<&'static str> {
         Some(match &*self.rule {
             "checkers" => {
@@ -147,49 +159,22 @@ impl Judgement {
         self.doubts.iter().rev().max_by_key(|doubt| doubt.cause)
     }
 
-    /// The entries of its environment that danso reads back.
-    pub fn facts(&self) -> RunFacts {
-        RunFacts::from_environment(&self.environment)
-    }
-}
-
-impl Finding {
-    /// A valid finding.
-    pub fn valid(checker: &'static str, reason: impl Into<String>) -> Finding {
-        Finding {
-            checker: checker.into(),
-            verdict: Verdict::Valid,
-            reason: reason.into(),
-            ..Finding::default()
-        }
+    /// Its environment, with the facts of its run as further entries.
+    pub fn environment_with_facts(&self) -> BTreeMap<String, String> {
+        let facts = self.facts().into_iter();
+        let known = facts.filter_map(|(name, text)| Some((name.to_owned(), text?)));
+        self.environment.clone().into_iter().chain(known).collect()
     }
 
-    /// An undecided one.
-    pub fn unknown(checker: &'static str, reason: impl Into<String>) -> Finding {
-        Finding { verdict: Verdict::Unknown, ..Finding::valid(checker, reason) }
-    }
-
-    /// A violated one, whose reason is the sentence of the first anomaly.
-    ///
-    /// # Panics
-    /// If there is no anomaly.
-    pub fn invalid(checker: &'static str, anomalies: Vec<Anomaly>) -> Finding {
-        let reason =
-            anomalies.first().expect("an invalid finding shows an anomaly").because.clone();
-        Finding { verdict: Verdict::Invalid, anomalies, ..Finding::valid(checker, reason) }
-    }
-
-    /// Adds a statistic.
-    #[must_use]
-    pub fn stat(mut self, name: &'static str, value: u64) -> Finding {
-        self.stats.insert(name.into(), value);
-        self
-    }
-
-    /// Makes it `unknown`, because something other than a bug may explain its anomalies.
-    pub fn retract(&mut self, reason: String) {
-        self.verdict = Verdict::Unknown;
-        self.reason = reason;
-        self.anomalies.clear();
+    /// The names of those entries, and their texts.
+    pub(crate) fn facts(&self) -> [(&'static str, Option<String>); 5] {
+        let traffic = |lead| format!("times count from {lead} ns before time 0 of the history");
+        [
+            ("time 0", self.time_zero.clone()),
+            ("warnings", (!self.warnings.is_empty()).then(|| self.warnings.join("; "))),
+            ("expected", self.expectation.as_ref().map(Expectation::to_string)),
+            ("test file", self.test_file.clone()),
+            ("traffic.jsonl", self.traffic_lead.map(traffic)),
+        ]
     }
 }

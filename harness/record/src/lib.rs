@@ -11,15 +11,14 @@
 //! | When was a fault in force, a node up or a phase running? Which node led? | [`Timeline`] |
 //! | How did the wait for late effects end? | [`notes::late`] |
 //! | What is the verdict, and which doubts remain? | [`Judgement`] |
-//! | What shows an anomaly? | [`Anomaly`], [`Evidence`] |
+//! | How is that stored? | [`results`] |
 //! | Are two anomalies the same? | [`Symptom`] |
 //! | Which line says why a node ended? | [`fatal`] |
 //! | Where do its threads wait? Which exception has it printed? | [`stack`] |
 //! | Which faults may belong to an anomaly? | [`suspects`] |
 //! | What has a hunt tried and found, and which part of it is this? | [`hunt`], [`shard`] |
 //!
-//! `danso_vocab` has released types of the same names, which cannot change. Only [`released`] converts
-//! to and from them. The crate performs no I/O and reads no clock.
+//! The crate performs no I/O and reads no clock.
 
 pub mod anomaly;
 mod anomaly_count;
@@ -38,7 +37,7 @@ mod node_names;
 pub mod notes;
 pub mod planned;
 mod record;
-pub mod released;
+pub mod results;
 pub mod shard;
 pub mod stack;
 pub mod stat;
@@ -49,10 +48,9 @@ pub mod timeline;
 pub mod trigger;
 mod window;
 
-pub use anomaly::Anomaly;
 pub use anomaly_count::{AnomalyCount, reason_with_count};
-pub use evidence::Evidence;
-pub use judgement::{Finding, Judgement};
+pub use danso_vocab::{Anomaly, Evidence, Finding};
+pub use judgement::Judgement;
 pub use node_names::NodeNames;
 pub use record::{NodeLog, NodeMessage, Record, Stamped, serving_node};
 pub use symptom::Symptom;

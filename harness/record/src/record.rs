@@ -1,6 +1,6 @@
 //! [`Record`]: everything about one run or checked history, for those who explain or draw it.
 
-use danso_vocab::codec::saga_row::{RowResult, SagaRow};
+use danso_vocab::evidence::{RowResult, SagaRow};
 use danso_vocab::results::FaultReport;
 use danso_vocab::{History, NodeId, Op, Plan, Time, Timestamp};
 
@@ -116,7 +116,7 @@ impl<'a> Record<'a> {
             };
         }
         let since_1970 = |text: &str| Some(text.parse::<Timestamp>().ok()?.since_1970());
-        let zero = since_1970(&self.judgement.facts().time_zero?)?;
+        let zero = since_1970(self.judgement.time_zero.as_ref()?)?;
         let time = Time::from(since_1970(&row.time)?.checked_sub(zero)?);
         (time <= self.history.end()).then_some(time)
     }

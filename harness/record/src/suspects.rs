@@ -6,9 +6,9 @@
 use std::time::Duration;
 
 use danso_vocab::results::FaultReport;
-use danso_vocab::{FaultId, History, NodeId, Time};
+use danso_vocab::{Anomaly, FaultId, History, NodeId, Time};
 
-use crate::anomaly::{Anomaly, CHECK_VIOLATED};
+use crate::anomaly::CHECK_VIOLATED;
 use crate::fault_kind;
 use crate::record::Record;
 use crate::timeline::{InjectedFault, Period, Timeline};

@@ -4,9 +4,10 @@ mod crash_message;
 
 use std::fmt;
 
+use danso_vocab::Anomaly;
 use serde::{Deserialize, Serialize};
 
-use crate::anomaly::{Anomaly, CRASHED, OPEN_SAGA};
+use crate::anomaly::{CRASHED, OPEN_SAGA};
 use crate::template::template;
 
 /// The name of an anomaly, with its check, pattern or assertion, or the message of its crash. Files
@@ -101,11 +102,11 @@ mod tests {
     use danso_vocab::{NodeId, Time};
 
     use super::*;
-    use crate::anomaly::NodeFailure;
-    use crate::evidence::{Evidence, Source};
+    use danso_vocab::anomaly::NodeFailure;
+    use danso_vocab::evidence::{Evidence, Source};
 
     fn anomaly(name: &'static str, output: &[&str]) -> Anomaly {
-        Anomaly::new(name, String::new(), Source::Node.lines(output))
+        Anomaly::new(name, "").with_all(Source::Node.lines(output))
     }
 
     #[test]

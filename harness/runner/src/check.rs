@@ -15,7 +15,7 @@ pub mod uncompared;
 pub mod unrecorded;
 
 use anyhow::Context;
-use danso_record::{Judgement, released};
+use danso_record::Judgement;
 use danso_vocab::Params;
 
 use self::budget::Budget;
@@ -39,13 +39,8 @@ pub(crate) fn check_run(
         uncompared::mark_built_in(&loaded.history, &own, &mut findings);
     }
     let plan = loaded.plan.as_ref();
-    let mut judgement = danso_judge::judge(
-        &loaded.history,
-        plan,
-        &workload.ops,
-        released::from_findings(findings),
-        interrupted,
-    );
+    let mut judgement =
+        danso_judge::judge(&loaded.history, plan, &workload.ops, findings, interrupted);
     calls::add_diagrams(loaded, &mut judgement);
     Judgement { levels, ..judgement }
 }

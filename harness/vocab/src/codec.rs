@@ -1,21 +1,14 @@
 //! Stored formats. They are defined here and not derived on core types, so that a type can change
 //! without changing its files. Every stored file starts with its format version.
 
-pub mod call_row;
 pub mod calls;
 pub mod certificate;
-mod field_row;
-mod figure;
 pub mod json;
 pub mod jsonl;
-pub mod mark;
 pub(crate) mod nanos;
 pub(crate) mod number;
 pub mod plan;
 pub(crate) mod quota;
-pub mod remark;
-pub mod results;
-pub mod saga_row;
 #[doc(hidden)]
 pub mod spelling;
 pub mod traffic;

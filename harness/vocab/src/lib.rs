@@ -8,15 +8,17 @@
 //! | --- | --- |
 //! | [`value`], [`call`], [`event`] | requests of clients and their outcomes |
 //! | [`history`] | every operation of a run, in columns, well formed by construction |
-//! | [`model`], [`checker`], [`live`], [`verdict`], [`isolation`], [`figure`] | how a history is checked |
+//! | [`model`], [`checker`], [`live`], [`verdict`], [`isolation`] | how a history is checked |
+//! | [`anomaly`], [`evidence`], [`figure`] | a violation, and what shows it |
 //! | [`certificate`] | a verdict with its proof |
 //! | [`generator`], [`workload`] | how requests are generated |
 //! | [`fault`], [`plan`] | everything decided before a run |
 //! | [`point`] | the system calls at which faults can begin |
-//! | [`results`] | everything known after it |
+//! | [`results`] | what became of each fault |
 //! | [`rng`], [`time`] | random choices from one seed, nanoseconds from one clock |
 //! | [`suggest`] | messages about unknown names |
 
+pub mod anomaly;
 pub mod call;
 pub mod certificate;
 pub mod checker;
@@ -24,6 +26,7 @@ pub mod codec;
 #[doc(hidden)]
 pub mod driver;
 pub mod event;
+pub mod evidence;
 pub mod fault;
 pub mod figure;
 #[doc(hidden)]
@@ -59,10 +62,12 @@ pub mod warning;
 pub mod words;
 pub mod workload;
 
+pub use anomaly::Anomaly;
 pub use call::{Call, Name};
 pub use certificate::Certificate;
 pub use checker::{Checker, Limits, Progress, Stop, UnknownCause};
 pub use event::{Event, NodeId, Note, Outcome, Process};
+pub use evidence::Evidence;
 pub use fault::{Fault, FaultId, Injection, Nodes, Schedule, Start};
 pub use figure::Figure;
 pub use generator::{Generator, Step, WorkerInfo};
@@ -73,10 +78,9 @@ pub use model::{
     Access, AnyOf, DataFlow, Model, Nondeterministic, Parts, RegisterAccess, Ret, Unit,
 };
 pub use plan::Plan;
-pub use results::Results;
 pub use rng::Rng;
 pub use time::Time;
 pub use timestamp::Timestamp;
 pub use value::Value;
-pub use verdict::{Anomaly, Finding, Verdict};
+pub use verdict::{Finding, Verdict};
 pub use workload::{OpSpec, ParamError, ParamSpec, Params, Workload};

@@ -1,34 +1,8 @@
-//! [`Results`]: everything known after a run or a check; stored as `results.json`.
+//! [`FaultReport`]: what became of a planned injection.
 
-use std::collections::BTreeMap;
+use serde::{Deserialize, Serialize};
 
-use crate::history::Counts;
-use crate::{FaultId, Finding, IsolationLevels, Name, NodeId, Time, Verdict};
-
-/// The verdict and its evidence.
-#[derive(Clone, Debug, Default, PartialEq)]
-pub struct Results {
-    /// The worst of the findings.
-    pub verdict: Verdict,
-    /// One sentence: the reason for the verdict.
-    pub reason: String,
-    /// The run's seed, if the history came from a run.
-    pub seed: Option<u64>,
-    /// The exact command that reproduces it.
-    pub reproduce: String,
-    /// What each checker found.
-    pub findings: Vec<Finding>,
-    /// The isolation levels that the history allows, by the name of the checker that decided them.
-    pub levels: BTreeMap<Name, IsolationLevels>,
-    /// The injected faults and their effects.
-    pub faults: Vec<FaultReport>,
-    /// The number of operations by name and outcome.
-    pub counts: BTreeMap<String, Counts>,
-    /// The machine, the versions, the network backend.
-    pub environment: BTreeMap<String, String>,
-    /// Why the run ended early, if it did.
-    pub interrupted: Option<String>,
-}
+use crate::{FaultId, Name, NodeId, Time};
 
 /// The course of one injection.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -43,15 +17,56 @@ pub struct FaultReport {
     pub start: Option<Time>,
     /// When it was healed; `None` if it never was.
     pub stop: Option<Time>,
-    /// Whether its effect was observed: packets dropped, a pid gone, a process stopped.
-    pub bit: bool,
+    /// What became of it.
+    pub status: FaultStatus,
     /// The effect as text, or why there is none.
     pub effect: String,
 }
 
 impl FaultReport {
+    /// The words for [`FaultStatus::Applied`].
+    pub const NOT_OBSERVED: &str = "applied, not observed";
+
     /// Whether its effect was observed, or is assumed because it cannot be observed.
     pub fn took_effect(&self) -> bool {
-        self.bit
+        matches!(self.status, FaultStatus::TookEffect | FaultStatus::Applied)
+    }
+
+    /// Whether its effect is only assumed.
+    pub fn is_only_applied(&self) -> bool {
+        self.status == FaultStatus::Applied
+    }
+}
+
+/// What became of a planned injection.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum FaultStatus {
+    /// Its effect was observed: packets dropped, a pid gone, a process stopped.
+    TookEffect,
+    /// It was injected, and its effect is assumed because it cannot be observed.
+    Applied,
+    /// It was injected and healed without an observed effect.
+    NoEffect,
+    /// It was injected and never healed.
+    NeverHealed,
+    /// No node reached its point.
+    NotReached,
+    /// It waited for another injection, or for nodes to restart, until that was too late.
+    Skipped,
+    /// It was not injected for another reason, or for one that is not known.
+    NeverBegan,
+}
+
+impl FaultStatus {
+    /// The text for the effect of a fault with this status.
+    pub fn effect(self, details: &str) -> String {
+        let prefix = match self {
+            FaultStatus::Applied => FaultReport::NOT_OBSERVED,
+            FaultStatus::NotReached => "not reached",
+            FaultStatus::Skipped => "skipped",
+            _ => return details.to_owned(),
+        };
+        format!("{prefix}: {details}")
     }
 }

@@ -1,21 +1,16 @@
 //! Converts between the stored forms and the types on which danso works. The crate `danso` does not
 //! export this module.
 //!
-//! Programs construct [`Plan`](crate::Plan), [`Results`](crate::Results) and their parts, so these
+//! Programs construct [`Plan`](crate::Plan) and its parts, so these
 //! cannot get fields or variants. Later data is therefore stored under reserved names and prefixes.
 //! They are part of the file formats and never change. Only this module interprets them.
 //!
 //! | working type | stored in |
 //! | --- | --- |
-//! | [`FaultStatus`] | the report of a fault |
-//! | [`RunFacts`] | the environment of results |
 //! | [`ErrorCode`] | the error of an operation |
 
 pub mod args;
 mod error_code;
-mod facts;
-mod fault_status;
-mod field_row;
 mod inspection;
 mod observation;
 mod requested;
@@ -24,9 +19,6 @@ mod settings;
 pub mod trigger;
 
 pub use self::error_code::{ErrorCode, is_failed_comparison};
-pub use self::facts::{Expectation, RunFacts};
-pub use self::fault_status::FaultStatus;
-pub use self::field_row::FieldRow;
 pub use self::inspection::InspectionRequest;
 pub use self::observation::Observation;
 pub use self::requested::RequestedFaults;

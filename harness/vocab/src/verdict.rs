@@ -1,11 +1,11 @@
-//! [`Verdict`], [`Finding`], [`Anomaly`]: the results of a checker.
+//! [`Verdict`] and [`Finding`]: the results of a checker.
 
 use std::collections::BTreeMap;
 use std::fmt;
 
 use strum::IntoStaticStr;
 
-use crate::{Figure, Name, OpId, Value};
+use crate::{Anomaly, Name};
 
 /// The verdict. Ordered, so that merging is `max`; unknown is never success.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, PartialOrd, Ord, IntoStaticStr)]
@@ -30,12 +30,6 @@ impl Verdict {
     pub fn from_word(word: &str) -> Option<Verdict> {
         [Verdict::Valid, Verdict::Unknown, Verdict::Invalid].into_iter().find(|v| v.word() == word)
     }
-
-    /// The former name of [`Verdict::from_word`].
-    #[deprecated(note = "renamed to `from_word`")]
-    pub fn of_word(word: &str) -> Option<Verdict> {
-        Verdict::from_word(word)
-    }
 }
 
 impl fmt::Display for Verdict {
@@ -44,26 +38,8 @@ impl fmt::Display for Verdict {
     }
 }
 
-/// One violation, with the evidence that a person needs to verify it.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Anomaly {
-    /// Its established name: `stale-read`, `lost-write`, `G-single`…
-    pub name: Name,
-    /// The object it concerns.
-    pub key: Option<Value>,
-    /// The operations that together contradict the guarantee, the one that cannot be ordered
-    /// first.
-    pub ops: Vec<OpId>,
-    /// One plain sentence.
-    pub because: String,
-    /// Further lines with the reasoning: states reached, orders tried.
-    pub explain: Vec<String>,
-    /// The explanation as data, for drawing.
-    pub figure: Option<Figure>,
-}
-
-/// The result of one checker.
-#[derive(Clone, Debug, PartialEq, Eq)]
+/// The result of one checker, or of one rule of the judge.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Finding {
     /// The checker.
     pub checker: Name,
@@ -105,6 +81,13 @@ impl Finding {
     pub fn stat(mut self, name: impl Into<Name>, value: u64) -> Self {
         self.stats.insert(name.into(), value);
         self
+    }
+
+    /// Makes it `unknown`, because something other than a bug may explain its anomalies.
+    pub fn retract(&mut self, reason: String) {
+        self.verdict = Verdict::Unknown;
+        self.reason = reason;
+        self.anomalies.clear();
     }
 
     fn new(checker: impl Into<Name>, verdict: Verdict, reason: impl Into<String>) -> Self {

@@ -53,10 +53,7 @@ pub(crate) fn history(events: u64) -> Vec<u8> {
 
 pub(crate) fn judgement(history: &History) -> Judgement {
     let at = |part: usize| history.row(history.len() * part / 10).id();
-    let anomaly = |ops: Vec<OpId>| Anomaly {
-        ops,
-        ..Anomaly::new("stale-read", "It is stale.".to_owned(), Vec::new())
-    };
+    let anomaly = |ops: Vec<OpId>| Anomaly { ops, ..Anomaly::new("stale-read", "It is stale.") };
     let found = vec![anomaly(vec![at(7), at(6)]), anomaly(vec![at(2)])];
     let judgement = Judgement {
         findings: vec![Finding::invalid("linearizable", found)],

@@ -3,7 +3,7 @@
 use danso_record::evidence::{CLIENTS, STATUS};
 use danso_record::inert;
 use danso_vocab::OpId;
-use danso_vocab::codec::call_row::{CallRow, RowKind};
+use danso_vocab::evidence::{CallRow, RowKind};
 
 /// The meaning of the mark of a guess.
 pub(super) const GUESS: &str = "? the operation of this call is a guess from its key and its time";

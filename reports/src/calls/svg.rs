@@ -1,6 +1,6 @@
 //! The sequence diagram as a figure.
 
-use danso_vocab::codec::call_row::{CallRow, RowKind};
+use danso_vocab::evidence::{CallRow, RowKind};
 use maud::{Html, html};
 
 use super::sheet::{End, Line, Shape, Sheet, fit, fit_party, width};

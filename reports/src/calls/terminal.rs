@@ -1,8 +1,7 @@
 //! The sequence diagram as lines of text.
 
-use danso_vocab::codec::call_row::{CallRow, RowKind};
-
 use super::sheet::{End, GUESS, Line, Shape, Sheet, fit, fit_party, width};
+use danso_vocab::evidence::{CallRow, RowKind};
 
 /// Widths in characters. A line leaves room for the indentation of a report.
 const WIDTH: usize = 124;

@@ -3,11 +3,10 @@
 use danso_judge::calls::{diagram, named_operations};
 use danso_judge::explanation::explain;
 use danso_record::anomaly::CHECK_VIOLATED;
-use danso_record::evidence::Source;
 use danso_record::{Anomaly, Evidence, Finding, Judgement, Record};
-use danso_vocab::codec::call_row::{CallRow, RowKind};
+use danso_vocab::evidence::{CallRow, RowKind, Source};
 use danso_vocab::point::{LoggedCall, POINTS, Point, PointRow, PointTable};
-use danso_vocab::results::FaultReport;
+use danso_vocab::results::{FaultReport, FaultStatus};
 use danso_vocab::{
     Call, Event, FaultId, History, NodeId, Note, OpId, Outcome, Process, Time, Value,
 };
@@ -89,7 +88,7 @@ impl Run {
         let mut anomaly = Anomaly {
             key,
             ops,
-            ..Anomaly::new(CHECK_VIOLATED, because, Source::Stdout.lines(&output))
+            ..Anomaly::new(CHECK_VIOLATED, because).with_all(Source::Stdout.lines(&output))
         };
         let mut judgement = self.judgement.clone();
         let rows = diagram(&Record::new("run", None, &history, &judgement), &self.log, &anomaly);
@@ -210,7 +209,7 @@ fn without_a_fault_at_a_call_the_last_overlap_is_shown_with_other_faults() {
         nodes: vec![DB],
         start: Some(ms(42)),
         stop: Some(ms(44)),
-        bit: true,
+        status: FaultStatus::TookEffect,
         effect: String::new(),
     });
     let (rows, ..) = run.explain("k3");
@@ -231,7 +230,7 @@ fn only_one_line_of_a_check_is_drawn_with_the_faults_of_its_operations() {
         nodes: vec![APP, DB],
         start: Some(ms(start)),
         stop: Some(ms(start + 200)),
-        bit: true,
+        status: FaultStatus::TookEffect,
         effect: String::new(),
     }));
     let (rows, ..) = run.explain("op-10\nop-1000");

@@ -1,6 +1,6 @@
 //! The table of the fields in which a trial differs from its serial orders.
 
-use danso_vocab::stored::FieldRow;
+use danso_vocab::evidence::FieldRow;
 use maud::{Html, html};
 
 use crate::layout::scroller;

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use danso_record::explanation::{Explanation, ExplanationStep, StepKind};
 use danso_record::{Record, inert};
 use danso_vocab::OpId;
-use danso_vocab::stored::FieldRow;
+use danso_vocab::evidence::FieldRow;
 use danso_vocab::time::human;
 use maud::{Html, html};
 

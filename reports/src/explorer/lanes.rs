@@ -73,8 +73,8 @@ pub(crate) fn lanes(record: &Record<'_>) -> BTreeMap<NodeId, Lane> {
     lanes
 }
 
-/// The state changes of each node. Older histories, which do not record the ends and pauses of
-/// nodes, use the windows of the faults that cause them.
+/// The state changes of each node. Where danso does not start the nodes, the history does not record
+/// their ends and pauses, so the windows of the faults that cause them are used.
 fn changes(record: &Record<'_>) -> BTreeMap<NodeId, Vec<(Time, NodeState)>> {
     let mut changes = BTreeMap::<NodeId, Vec<(Time, NodeState)>>::new();
     let (mut downs, mut pauses) = (false, false);

@@ -1,7 +1,7 @@
 //! The rows of a saga and the faults as a table.
 
 use danso_record::{Record, inert};
-use danso_vocab::codec::saga_row::{RowResult, SagaRow};
+use danso_vocab::evidence::{RowResult, SagaRow};
 use maud::{Html, html};
 
 use super::{Entry, Event, SagaView, class};

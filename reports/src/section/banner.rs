@@ -1,10 +1,10 @@
 //! The banner: the verdict, the reason, and the evidence.
 
 use danso_record::explanation::Explanation;
+use danso_record::judgement::Expectation;
 use danso_record::notes::FailedRehearsal;
 use danso_record::{AnomalyCount, Judgement, Record, inert};
 use danso_vocab::results::FaultReport;
-use danso_vocab::stored::Expectation;
 use danso_vocab::words::{counted, number};
 use danso_vocab::{Verdict, warning};
 use maud::{Html, html};
@@ -218,7 +218,7 @@ fn note(record: &Record<'_>, state: BannerState) -> Option<String> {
 /// comparison; without that record only the verdict is compared.
 fn expected(record: &Record<'_>) -> Option<(bool, String)> {
     let expect = &record.plan?.expect;
-    if let Some(recorded) = record.judgement.facts().expectation {
+    if let Some(recorded) = &record.judgement.expectation {
         let met = matches!(recorded, Expectation::Met(_));
         return Some((met, format!("Expected {}", inert::clip(recorded, 300))));
     }

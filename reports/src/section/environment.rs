@@ -6,7 +6,7 @@ use maud::{Html, html};
 use crate::layout::pairs;
 
 pub(crate) fn render(record: &Record<'_>) -> Option<Html> {
-    let environment = &record.judgement.environment;
+    let environment = record.judgement.environment_with_facts();
     if environment.is_empty() {
         record.plan?;
         return Some(html! { p .none { "The environment was not recorded." } });

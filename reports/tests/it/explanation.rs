@@ -1,7 +1,7 @@
 //! What an explanation says about faults is true, and it fits a terminal.
 
 use danso_reports::Summary;
-use danso_vocab::results::FaultReport;
+use danso_vocab::results::{FaultReport, FaultStatus};
 use danso_vocab::{FaultId, NodeId, Time};
 use proptest::prelude::*;
 
@@ -17,13 +17,17 @@ fn no_named_fault_began_after_the_anomaly_was_complete() {
     let faults = prop::collection::vec((start, length, 1..4u16, any::<bool>()), 1..12);
     proptest!(|(faults in faults)| {
         let mut results = sample.results.clone();
-        let report = |(id, (start, length, node, bit)): (u32, (u64, Option<u64>, u16, bool))| FaultReport {
+        let report = |(id, (start, length, node, took_effect)): (u32, (u64, Option<u64>, u16, bool))| FaultReport {
             id: FaultId(id),
             kind: "pause".into(),
             nodes: vec![NodeId(node)],
             start: Some(Time(start)),
             stop: length.map(|length| Time(start + length)),
-            bit,
+            status: match (took_effect, length) {
+                (true, _) => FaultStatus::TookEffect,
+                (false, Some(_)) => FaultStatus::NoEffect,
+                (false, None) => FaultStatus::NeverHealed,
+            },
             effect: String::new(),
         };
         results.faults = (0..).zip(faults).map(report).collect();
@@ -31,7 +35,7 @@ fn no_named_fault_began_after_the_anomaly_was_complete() {
         let record = sample.record(&judgement);
         let (explanation, fault) = (&judgement.explanations[0], |id: u32| &results.faults[id as usize]);
 
-        let has_effect = |it: &FaultReport| it.bit || it.stop.is_none();
+        let has_effect = |it: &FaultReport| it.took_effect() || it.stop.is_none();
         let shown = explanation.steps.iter().filter_map(|step| step.fault);
         for id in shown.chain(explanation.faults.iter().copied()) {
             prop_assert!(fault(id).start <= Some(to) && has_effect(fault(id)));

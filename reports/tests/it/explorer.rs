@@ -440,8 +440,7 @@ fn of_very_many_rows_only_those_in_sight_are_drawn() {
         key: None,
         ops: vec![last],
         because: "It is lost.".to_owned(),
-        explain: Vec::new(),
-        figure: None,
+        ..Anomaly::default()
     };
     sample.results.findings = vec![Finding::invalid("x", vec![anomaly])];
     let Some(mut it) = open(&sample) else { return };

@@ -3,11 +3,11 @@
 
 use std::collections::BTreeSet;
 
-use danso_record::{NodeLog, Stamped};
+use danso_record::{Judgement, NodeLog, Stamped};
 use danso_vocab::event::note;
 use danso_vocab::{
-    Anomaly, Fault, FaultId, Finding, HistoryBuilder, Injection, NodeId, Nodes, Note, Outcome,
-    Process, Results, Schedule, Start, Time, Value,
+    Anomaly, Evidence, Fault, FaultId, Finding, HistoryBuilder, Injection, NodeId, Nodes, Note,
+    Outcome, Process, Schedule, Start, Time, Value,
 };
 
 use crate::markup;
@@ -63,25 +63,26 @@ pub(crate) fn poisoned(sharp: &str) -> Sample {
         key: Some(value()),
         ops: history.ops().map(|op| op.id()).collect(),
         because: text(),
-        explain: vec![text()],
-        figure: None,
+        evidence: vec![Evidence::Text(text())],
+        ..Anomaly::default()
     };
     let finding = Finding::invalid(text(), vec![anomaly.clone(), anomaly]).stat(text(), 1);
     let base = sample::invalid();
     let mut fault = base.results.faults[0].clone();
     (fault.kind, fault.effect) = (text().into(), text());
     (fault.start, fault.stop) = (Some(Time(2_000_000)), Some(Time(4_500_000)));
-    let results = Results {
+    let results = Judgement {
         verdict: finding.verdict,
         reason: text(),
         seed: Some(1),
         reproduce: text(),
         findings: vec![finding],
-        levels: Default::default(),
+
         faults: vec![fault],
-        counts: Default::default(),
+
         environment: [(text(), text())].into(),
         interrupted: Some(text()),
+        ..Judgement::default()
     };
     let mut plan = base.plan.expect("a plan");
     (plan.name, plan.network) = (text(), text());

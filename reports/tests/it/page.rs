@@ -46,7 +46,7 @@ fn a_failing_run_is_described_from_verdict_to_environment() {
     says(&page, &anomaly.because);
     says(&page, &sample.results.reproduce);
     says(&page, "8214365907112233");
-    for line in &anomaly.explain {
+    for line in &anomaly.lines() {
         says(&page, line);
     }
     says(&page, "stale-read on key k3");
@@ -164,8 +164,7 @@ fn a_history_without_times_is_drawn_by_order_alone() {
         key: None,
         ops: vec![danso_vocab::OpId(2), first.unwrap()],
         because: "It is stale.".to_owned(),
-        explain: Vec::new(),
-        figure: None,
+        ..Anomaly::default()
     };
     let mut sample = sample::empty();
     sample.history = builder.finish();

@@ -1,7 +1,7 @@
 //! The rows of a saga, and the faults beside them.
 
-use danso_vocab::codec::results;
-use danso_vocab::codec::saga_row::{RowResult, SagaRow};
+use danso_record::results;
+use danso_vocab::evidence::{RowResult, SagaRow};
 
 use crate::markup;
 use crate::sample::{self, Sample};
@@ -12,10 +12,10 @@ fn repeated(step: &str, seconds: [&str; 2]) -> Sample {
     let rows = seconds.map(|second| {
         let mut row = SagaRow::new("hotel", step, RowResult::Done);
         (row.time, row.problem) = (format!("2026-03-02T09:00:{second}Z"), "repeated".into());
-        row.to_string()
+        row.into()
     });
-    sample.results.findings[0].anomalies[0].explain = rows.into();
-    sample.results.environment.insert("time 0".into(), "2026-03-02T09:00:00Z".into());
+    sample.results.findings[0].anomalies[0].evidence = rows.into();
+    sample.results.time_zero = Some("2026-03-02T09:00:00Z".into());
     sample.results = results::read(&results::write(&sample.results)).unwrap();
     sample
 }

@@ -8,12 +8,12 @@ use std::time::Duration;
 
 use cluster::{Cluster, KEYS, KILL, MS, PARTITION, simulate};
 use danso_judge::explanation::explain;
-use danso_record::{Judgement, NodeLog, Record, released};
+use danso_record::{Judgement, NodeLog, Record};
 use danso_vocab::event::note;
 use danso_vocab::plan::{LoadPlan, TargetPlan, WorkloadPlan};
-use danso_vocab::results::FaultReport;
+use danso_vocab::results::{FaultReport, FaultStatus};
 use danso_vocab::{
-    Anomaly, Fault, FaultId, Finding, History, Injection, NodeId, Nodes, Note, Plan, Results,
+    Anomaly, Evidence, Fault, FaultId, Finding, History, Injection, NodeId, Nodes, Note, Plan,
     Schedule, Start, Time, Value, Verdict,
 };
 
@@ -22,7 +22,7 @@ pub(crate) struct Sample {
     pub(crate) title: String,
     pub(crate) plan: Option<Plan>,
     pub(crate) history: History,
-    pub(crate) results: Results,
+    pub(crate) results: Judgement,
     pub(crate) logs: Vec<NodeLog>,
 }
 
@@ -33,8 +33,7 @@ impl Sample {
     }
 
     /// The same for other results of its run.
-    pub(crate) fn explained(&self, results: Results) -> Judgement {
-        let judgement = released::from_results(results);
+    pub(crate) fn explained(&self, judgement: Judgement) -> Judgement {
         Judgement { explanations: explain(&self.record(&judgement)), ..judgement }
     }
 
@@ -60,7 +59,7 @@ fn fault(id: u32, kind: &'static str, node: u16, window: (u64, u64), effect: &st
         nodes: vec![NodeId(node)],
         start: Some(Time(window.0)),
         stop: Some(Time(window.1)),
-        bit: true,
+        status: FaultStatus::TookEffect,
         effect: effect.to_owned(),
     }
 }
@@ -135,22 +134,21 @@ fn logs() -> Vec<NodeLog> {
     ]
 }
 
-fn results(history: &History, finding: Finding) -> Results {
+fn results(history: &History, finding: Finding) -> Judgement {
     let counts = history.counts().into_iter().map(|(f, c)| (f.to_owned(), c)).collect();
-    Results {
+    Judgement {
         verdict: finding.verdict,
         reason: finding.reason.clone(),
         seed: Some(8_214_365_907_112_233),
         reproduce: "danso run raft-kv --workload register --faults partition,kill --time 17s --seed 8214365907112233".to_owned(),
         findings: vec![finding],
-        levels: BTreeMap::new(),
         faults: vec![
             fault(0, "partition", 1, PARTITION, "1 204 packets between n1 and n2, n3 dropped"),
             fault(1, "kill", 3, KILL, "pid 4711 gone, restarted as pid 4799"),
         ],
         counts,
         environment: environment(),
-        interrupted: None,
+        ..Judgement::default()
     }
 }
 
@@ -175,16 +173,16 @@ fn stale(title: &str, cluster: Cluster) -> Sample {
         because: format!(
             "Operation {read} read {old} from k3, although {write} had already replaced {old} by {new} and ended before the read began."
         ),
-        explain: vec![
-            format!(
+        evidence: vec![
+            Evidence::Reasoning(format!(
                 "{write} ended before {read} began, so every order puts the write of {new} first."
-            ),
-            format!("No operation that may come between them writes {old} again."),
-            format!(
+            )),
+            Evidence::Text(format!("No operation that may come between them writes {old} again.")),
+            Evidence::Reasoning(format!(
                 "So {read} can only return {new}, or a value written later; it returned {old}."
-            ),
+            )),
         ],
-        figure: None,
+        ..Anomaly::default()
     };
     let finding = Finding::invalid("linearizable", vec![anomaly])
         .stat("keys", KEYS)
@@ -219,7 +217,7 @@ pub(crate) fn unknown() -> Sample {
         "Key k2 was given up after 60 s and 4 GiB; the other 3 keys are linearizable.",
     );
     let mut sample = sample("register under partitions", cluster, finding);
-    sample.results.faults[1].bit = false;
+    sample.results.faults[1].status = FaultStatus::NoEffect;
     sample.results.faults[1].effect = "the pid was still there after the kill".to_owned();
     sample
 }
@@ -232,18 +230,18 @@ pub(crate) fn interrupted() -> Sample {
     sample.results.faults[0].stop = None;
     sample.results.faults[0].effect = "healed by the interruption".to_owned();
     let kill = &mut sample.results.faults[1];
-    (kill.start, kill.stop, kill.bit) = (None, None, false);
+    (kill.start, kill.stop, kill.status) = (None, None, FaultStatus::NeverBegan);
     kill.effect = "the run ended before its time".to_owned();
     sample
 }
 
 /// An empty history.
 pub(crate) fn empty() -> Sample {
-    let results = Results {
+    let results = Judgement {
         verdict: Verdict::Unknown,
         reason: "The history has no operations.".to_owned(),
         reproduce: "danso check empty.jsonl --model register".to_owned(),
-        ..Results::default()
+        ..Judgement::default()
     };
     Sample {
         title: "empty.jsonl".to_owned(),
@@ -268,8 +266,7 @@ pub(crate) fn big(ops: usize) -> Sample {
         key: Some("k3".into()),
         ops: vec![read, write],
         because: format!("{read} is stale."),
-        explain: Vec::new(),
-        figure: None,
+        ..Anomaly::default()
     };
     let mut sample =
         sample("a long run", cluster, Finding::invalid("linearizable", vec![anomaly.clone()]));

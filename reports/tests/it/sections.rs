@@ -1,7 +1,9 @@
 //! The exact text of each section of the page.
 
 use danso_record::Stamped;
+use danso_record::judgement::Expectation;
 use danso_vocab::point::{self, PointRow, PointTable};
+use danso_vocab::results::FaultStatus;
 use danso_vocab::{Event, FaultId, Finding, History, NodeId, Note, Time, Value, Verdict};
 
 use crate::sample::{self, Sample};
@@ -111,14 +113,15 @@ fn what_the_plan_expected_is_said() {
     plan.expect.verdict = Verdict::Invalid;
     plan.expect.anomalies = vec!["stale-read".to_owned(), "lost-write".to_owned()];
     has(&banner(&sample), "✓ | The plan expected invalid, with stale-read or lost-write.");
-    let said = "not met: expected invalid with lost-write, found stale-read";
-    sample.results.environment.insert("expected".to_owned(), said.to_owned());
-    has(&banner(&sample), &format!("✗ | Expected {said}"));
+    let said = "expected invalid with lost-write, found stale-read";
+    sample.results.expectation = Some(Expectation::NotMet(said.to_owned()));
+    has(&banner(&sample), &format!("✗ | Expected not met: {said}"));
 }
 
 #[test]
 fn a_fault_that_was_only_applied_is_not_shown_as_observed() {
     let mut sample = sample::invalid();
+    sample.results.faults[0].status = FaultStatus::Applied;
     sample.results.faults[0].effect = "applied, not observed: reported after 1.0s".to_owned();
     has(&banner(&sample), "partition, kill, 1 took effect, 1 applied, not observed");
     has(&section(&sample, "faults"), "4.500 s | ? | applied, not observed");

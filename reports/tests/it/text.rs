@@ -20,7 +20,7 @@ fn a_failing_run_in_a_few_lines() {
         matches!(steps[..], [step] if step.starts_with('✗') && step.contains("read k3")),
         "{text}"
     );
-    for line in &anomaly.explain {
+    for line in &anomaly.lines() {
         assert!(text.contains(line));
     }
     assert!(text.contains("F0 partition n1, 5.000 s to 9.500 s: 1 204 packets"));

@@ -6,10 +6,10 @@
 use std::collections::BTreeMap;
 
 use danso_checkers::shrink::restrict;
-use danso_vocab::codec::remark::RemarkKind;
 use danso_vocab::event::note;
 use danso_vocab::{
-    Anomaly, Checker, Event, Finding, History, HistoryBuilder, IsolationLevels, Limits, Op, Value,
+    Anomaly, Checker, Event, Evidence, Finding, History, HistoryBuilder, IsolationLevels, Limits,
+    Op, Value,
 };
 
 use super::earlier::part;
@@ -86,10 +86,10 @@ impl Creation {
             key: Some(key.clone()),
             ops: vec![second, first],
             because: format!("{op} returned the id {} twice ({first} and {second})", short(key)),
-            explain: RemarkKind::Fact.lines([format!(
+            evidence: vec![Evidence::Text(format!(
                 "the system may have lost the first object; `creates` declares that each {op} returns a new id"
-            )]),
-            figure: None,
+            ))],
+            ..Anomaly::default()
         }
     }
 

@@ -10,7 +10,7 @@ use std::borrow::Cow;
 use std::time::Duration;
 
 use danso_eventual::{Object, eventual};
-use danso_vocab::codec::mark::Mark;
+use danso_vocab::evidence::Mark;
 use danso_vocab::time::human;
 use danso_vocab::{
     Anomaly, Call, Checker, Event, History, HistoryBuilder, Limits, OpId, Outcome, Process,
@@ -52,17 +52,12 @@ fn decide(analysis: &Analysis<'_>) -> Decision {
         let (earlier, ids) = with_earlier_reads(history, delay)?;
         let finding = analysis.object.model.check(&earlier, &limits);
         let name = |id: &OpId| earlier.op(*id).map_or(*id, |op| ids[op.row()]);
-        let renamed = |mark: Mark| mark.kind.line(name(&mark.op), mark.label);
+        let renamed = |mark: &Mark| Mark { op: name(&mark.op), ..mark.clone() }.into();
         let first = finding.anomalies.into_iter().next();
         let anomaly = first.map(|first| Anomaly {
             ops: first.ops.iter().map(name).collect(),
             // The other lines name operations of the other history.
-            explain: first
-                .explain
-                .iter()
-                .filter_map(|line| Mark::from_line(line))
-                .map(renamed)
-                .collect(),
+            evidence: first.marks().map(renamed).collect(),
             figure: None,
             because: format!("even if reads may be as old as the history: {}", first.name),
             ..first
@@ -72,7 +67,7 @@ fn decide(analysis: &Analysis<'_>) -> Decision {
     let (mut low, mut high) = (0, history.end().0);
     match check(high) {
         Some((Verdict::Valid, ..)) => {}
-        Some((Verdict::Invalid, _, Some(anomaly))) => return Decision::Violated(anomaly),
+        Some((Verdict::Invalid, _, Some(anomaly))) => return Decision::violated(anomaly),
         Some((_, why, _)) => return Decision::Undecided(why),
         None => return Decision::Undecided("the history is too long".to_owned()),
     }
@@ -92,7 +87,7 @@ fn decide(analysis: &Analysis<'_>) -> Decision {
             Some((Verdict::Invalid, _, Some(anomaly))) => {
                 let allowed = human(Duration::from_nanos(allowed));
                 let because = format!("reads are up to {age} old, but may be at most {allowed}");
-                return Decision::Violated(Anomaly { because, ..anomaly });
+                return Decision::violated(Anomaly { because, ..anomaly });
             }
             Some((_, why, _)) => return Decision::Undecided(why),
             None => return Decision::Undecided("the history is too long".to_owned()),

@@ -32,7 +32,7 @@ pub(super) const LEVEL: Level = Level {
                 analysis.decide("non-sequential", sequential::RULE)
             }
             (Verdict::Valid, _) => Decision::Holds,
-            (Verdict::Invalid, Some(anomaly)) => Decision::Violated(anomaly.clone()),
+            (Verdict::Invalid, Some(anomaly)) => Decision::violated(anomaly.clone()),
             _ => Decision::Undecided(finding.reason.clone()),
         }
     },

@@ -5,9 +5,8 @@ use std::collections::BTreeSet;
 use danso_checkers_common::brief::brief;
 use danso_checkers_common::finding::anomaly;
 use danso_checkers_common::{marks, objects, paths};
-use danso_vocab::codec::remark::RemarkKind;
 use danso_vocab::words::joined;
-use danso_vocab::{Anomaly, Op, Status, Value};
+use danso_vocab::{Anomaly, Evidence, Op, Status, Value};
 
 use super::difference::{self, Difference};
 use super::occurrences::{Prefixes, texts};
@@ -37,12 +36,12 @@ pub(super) fn divergence(
     // Without a largest group, no replica is more right than another.
     let majority =
         groups.len().checked_sub(2).filter(|at| groups[*at].1.len() < groups[at + 1].1.len());
-    let (path, mut explain, mut values) = (&difference.path, Vec::new(), Vec::new());
+    let (path, mut evidence, mut values) = (&difference.path, Vec::new(), Vec::new());
     for (at, (part, reads)) in groups.iter().enumerate() {
         let value = part.as_ref().map_or("absent".to_owned(), brief);
         let mark =
             if majority.is_some_and(|last| at > last) { marks::related } else { marks::wrong };
-        explain.push(mark(reads[0], format!("{path} is {value}")));
+        evidence.push(mark(reads[0], format!("{path} is {value}")));
         values.push(format!("{value} at {}", nodes(reads.iter().copied())));
     }
     let mut edits = edits_of(object, &difference);
@@ -50,12 +49,12 @@ pub(super) fn divergence(
     if edits.is_empty() {
         edits.extend(object.updates.iter().rev().filter(|op| may_have_happened(**op)).take(2));
     }
-    explain.extend(edits.iter().map(|edit| marks::related(*edit, label)));
-    explain.extend(RemarkKind::Advice.lines([advice(checker, results)]));
+    evidence.extend(edits.iter().map(|edit| marks::related(*edit, label)));
+    evidence.push(Evidence::Advice(advice(checker, results)));
     let of_key = objects::of_key(object.key.as_ref());
     let because = format!("the final reads{of_key} differ: {path} is {}", joined(values, "but"));
     let ops = groups.iter().map(|(_, reads)| reads[0]).chain(edits);
-    Anomaly { explain, ..anomaly(object.key.clone(), ops, because) }
+    Anomaly { evidence, ..anomaly(object.key.clone(), ops, because) }
 }
 
 /// What to try if the test compares too much.
@@ -110,7 +109,7 @@ impl WrongEdit<'_> {
         let (shown, node, prefixes) =
             (brief(value), nodes([read]), Prefixes::of([value].into_iter()));
         let path_in = |op: Op<'_>| prefixes.path_of(value, &checker.state(op), op.f().to_owned());
-        let (because, explain) = if times == 0 {
+        let (because, evidence) = if times == 0 {
             let later = object.reads.iter().filter(|op| op.res_rank() > update.inv_rank());
             let alike = later.filter(|op| (op.f(), op.arg_id()) == (read.f(), read.arg_id()));
             let paths = Vec::from_iter(alike.map(|op| (*op, path_in(*op))));
@@ -132,6 +131,6 @@ impl WrongEdit<'_> {
                 vec![marks::wrong(read, label), marks::related(update, rule)],
             )
         };
-        Anomaly { explain, ..anomaly(object.key.clone(), [read, update], because) }
+        Anomaly { evidence, ..anomaly(object.key.clone(), [read, update], because) }
     }
 }

@@ -123,7 +123,7 @@ fn a_divergence_has_its_first_path_and_the_edits_of_that() {
 #[test]
 fn labels_have_the_path_of_an_edit_and_advice_has_a_field_that_does_not_exist() {
     let state = r#"{"a": ["x-1"], "b": [{"text": "todo-1 todo-1"}]}"#;
-    let explained = |found: Finding| found.anomalies[0].explain.concat();
+    let explained = |found: Finding| found.anomalies[0].lines().concat();
     let twice = explained(finding(true, &[("add", "todo-1", "ok")], &[state, state]));
     assert!(twice.contains("read.b[].text has todo-1 2 times"), "{twice}");
     let differing = explained(finding(false, &[], &["[1]", "[2]"]));

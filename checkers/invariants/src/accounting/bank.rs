@@ -23,7 +23,9 @@ use danso_checkers_common::numbering::stored;
 use danso_checkers_common::objects::{Object, judge_each, time_phrase};
 use danso_vocab::event::note;
 use danso_vocab::words::counted_as;
-use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, Status, UnknownCause, Value};
+use danso_vocab::{
+    Anomaly, Checker, Evidence, Finding, History, Limits, Op, Status, UnknownCause, Value,
+};
 use rustc_hash::FxHashMap;
 
 /// `transfer {from, to, amount}` and `read -> {account: balance}`, as Jepsen's `bank`. Anomalies:
@@ -280,7 +282,7 @@ fn balance_of(balances: &Balances<'_>, account: &str) -> Option<i64> {
 impl Expected {
     /// Marks the first of the snapshots in a row that have the problem of `read`, the one before them,
     /// and a transfer between the two that may explain their difference.
-    fn marks(&self, object: &Object<'_>, read: Op<'_>, problem: Problem<'_>) -> Vec<String> {
+    fn marks(&self, object: &Object<'_>, read: Op<'_>, problem: Problem<'_>) -> Vec<Evidence> {
         let earlier = object.ops().take_while(|op| op.inv_rank() <= read.inv_rank());
         let reads: Vec<_> = earlier.filter(|op| op.f() == "read").collect();
         let (mut first, mut sum, mut lines) = (read, self.total, Vec::new());
@@ -319,7 +321,7 @@ impl Expected {
         let who = || object.describe(read);
         let mut report = |name, problem: Problem<'_>, because: &dyn Fn() -> String| {
             builder.anomaly(name, || Anomaly {
-                explain: self.marks(object, read, problem),
+                evidence: self.marks(object, read, problem),
                 ..object.anomaly([read], because())
             });
         };

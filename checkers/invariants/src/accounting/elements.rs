@@ -4,7 +4,7 @@ use danso_checkers_common::index::{OptionIdx, Row, indices};
 use danso_checkers_common::numbering::{Numbering, entry, stored};
 use danso_checkers_common::objects::{Object, retyped};
 use danso_checkers_common::{index_types, marks};
-use danso_vocab::{History, Op, Status, Value};
+use danso_vocab::{Evidence, History, Op, Status, Value};
 use index_vec::IndexVec;
 
 index_types! {
@@ -199,7 +199,7 @@ impl ElementSet {
 }
 
 /// The marks of the element of this `add`, which the read `last` lacks.
-pub(super) fn loss_marks<'h>(object: &Object<'h>, add: Op<'h>, last: Op<'h>) -> Vec<String> {
+pub(super) fn loss_marks<'h>(object: &Object<'h>, add: Op<'h>, last: Op<'h>) -> Vec<Evidence> {
     let element = add.arg();
     let reads = object.ops().filter(|op| op.f() == "read" && op.res_rank() > add.inv_rank());
     let mut reads = reads.filter_map(|read| Some((read, shown(read)?.contains(&element))));

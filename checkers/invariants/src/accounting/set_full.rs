@@ -25,10 +25,11 @@ use danso_checkers_common::late::MISSING;
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::marks;
 use danso_checkers_common::objects::{Object, describe, time_phrase};
-use danso_vocab::codec::remark::RemarkKind;
 use danso_vocab::sort::SortByU32;
 use danso_vocab::time::human;
-use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, Time, UnknownCause, Value};
+use danso_vocab::{
+    Anomaly, Checker, Evidence, Finding, History, Limits, Op, Time, UnknownCause, Value,
+};
 use index_vec::{IndexVec, index_vec};
 
 use super::elements::{Element, ElementIdx, ElementSet, Elements, loss_marks, shown};
@@ -331,9 +332,9 @@ impl<'h> SetAudit<'_, 'h> {
             let ops = [Some(absent), add, last].into_iter().flatten();
             let anomaly = self.object.anomaly(ops, because);
             let marks = add.into_iter().flat_map(|add| loss_marks(self.object, add, absent));
-            let mut explain = RemarkKind::Reasoning.lines(shown);
-            explain.extend(marks);
-            Anomaly { explain, ..anomaly }
+            let mut evidence = Vec::from_iter(shown.map(Evidence::Reasoning));
+            evidence.extend(marks);
+            Anomaly { evidence, ..anomaly }
         });
     }
 
@@ -346,8 +347,8 @@ impl<'h> SetAudit<'_, 'h> {
                 human(absent.inv_time() - Time(timeline.since)),
                 self.object.describe(absent),
             );
-            let explain = add.map(|add| loss_marks(self.object, add, absent)).unwrap_or_default();
-            Anomaly { explain, ..self.object.anomaly([absent].into_iter().chain(add), because) }
+            let evidence = add.map(|add| loss_marks(self.object, add, absent)).unwrap_or_default();
+            Anomaly { evidence, ..self.object.anomaly([absent].into_iter().chain(add), because) }
         });
     }
 
@@ -376,8 +377,8 @@ fn duplicate(object: &Object<'_>, last: Op<'_>, value: &Value) -> Anomaly {
     let first = reads().find(|read| copies(*read) > 1).unwrap_or(last);
     let before =
         reads().filter(|read| read.res_rank() < first.inv_rank() && read.node() == first.node());
-    let mut explain = vec![marks::wrong(first, label(first)), marks::related(last, label(last))];
-    explain.extend(before.last().map(|read| marks::right(read, "")));
+    let mut evidence = vec![marks::wrong(first, label(first)), marks::related(last, label(last))];
+    evidence.extend(before.last().map(|read| marks::right(read, "")));
     let because = format!("{} shows {value} more than once", object.describe(last));
-    Anomaly { explain, ..object.anomaly([last], because) }
+    Anomaly { evidence, ..object.anomaly([last], because) }
 }

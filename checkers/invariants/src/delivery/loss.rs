@@ -7,7 +7,7 @@ use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::marks;
 use danso_checkers_common::objects::of_key;
 use danso_vocab::words::counted_as;
-use danso_vocab::{Limits, Op, Status};
+use danso_vocab::{Evidence, Limits, Op, Status};
 use index_vec::IndexVec;
 
 use super::accounts::{Accounts, MessageIdx, ObservedAs, Partition, PartitionIdx, paired};
@@ -177,7 +177,7 @@ fn lost_message(
     drained_by: Row,
     (lost, crashed): (usize, usize),
     accounts: &Accounts<'_>,
-) -> (String, Vec<Row>, Vec<String>) {
+) -> (String, Vec<Row>, Vec<Evidence>) {
     let (sends, takes) = accounts.account(message);
     let drained = accounts.op(drained_by).inv_rank();
     let sent = sends.iter().map(|send| accounts.op(*send));
@@ -219,7 +219,7 @@ fn lost_message(
 
 /// Marks the last sign of a message, and the drain that lacks it. If it was never delivered, it is
 /// first missed when one is delivered that was sent much later.
-fn loss_marks(message: MessageIdx, drain: Row, accounts: &Accounts<'_>) -> Vec<String> {
+fn loss_marks(message: MessageIdx, drain: Row, accounts: &Accounts<'_>) -> Vec<Evidence> {
     let sent = |message| accounts.account(message).0.first().map(|row| accounts.op(*row));
     let deliveries = |message| {
         let takes = accounts.account(message).1.iter();

@@ -10,9 +10,8 @@ use danso_checkers_common::finding::{FindingBuilder, anomaly};
 use danso_checkers_common::known::Fit;
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::objects::{describe, of_key};
-use danso_vocab::codec::remark::RemarkKind;
 use danso_vocab::time::human;
-use danso_vocab::{Anomaly, History, Limits, NodeId, Op, Status, Time, Value};
+use danso_vocab::{Anomaly, Evidence, History, Limits, NodeId, Op, Status, Time, Value};
 use rustc_hash::FxHashMap;
 
 use super::parse::{fit, is_renewed, ttl};
@@ -121,15 +120,15 @@ impl<'h> Life<'h> {
         let mut ops: Vec<_> = [renewed, self.grant].into_iter().chain(more).collect();
         ops.sort_by_key(|op| Reverse(op.row()));
         ops.dedup_by_key(|op| op.row());
-        let mut explain = vec![
+        let mut facts = vec![
             "no client had asked to revoke the lease".to_owned(),
             "this assumes that no node's clock ran fast or jumped forward".to_owned(),
         ];
         if renewed.inv_rank() > op.res_rank() {
-            explain.insert(0, "a lease that has ended cannot be renewed".to_owned());
+            facts.insert(0, "a lease that has ended cannot be renewed".to_owned());
         }
-        let explain = RemarkKind::Fact.lines(explain);
-        Anomaly { explain, ..anomaly(key, [op].into_iter().chain(ops), because) }
+        let evidence = facts.into_iter().map(Evidence::Text).collect();
+        Anomaly { evidence, ..anomaly(key, [op].into_iter().chain(ops), because) }
     }
 }
 

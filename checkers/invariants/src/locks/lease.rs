@@ -22,11 +22,11 @@ use danso_checkers_common::known::{Fit, KnownOps};
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::marks;
 use danso_checkers_common::objects::{Object, describe, judge_each};
-use danso_vocab::codec::remark::RemarkKind;
 use danso_vocab::sort::SortByU32;
 use danso_vocab::words::counted_as;
 use danso_vocab::{
-    Anomaly, Checker, Finding, History, Limits, Op, Process, Status, Time, UnknownCause, Value,
+    Anomaly, Checker, Evidence, Finding, History, Limits, Op, Process, Status, Time, UnknownCause,
+    Value,
 };
 use rustc_hash::FxHashMap;
 
@@ -253,8 +253,8 @@ impl<'h> LockHolds<'_, 'h> {
     }
 
     fn anomaly(&self, ops: &[Op<'h>], because: String) -> Anomaly {
-        let explain = RemarkKind::Reasoning.lines(ops.iter().map(|op| self.interval(*op)));
-        Anomaly { explain, ..self.object.anomaly(ops.iter().copied(), because) }
+        let evidence = ops.iter().map(|op| Evidence::Reasoning(self.interval(*op))).collect();
+        Anomaly { evidence, ..self.object.anomaly(ops.iter().copied(), because) }
     }
 
     /// The interval of an operation as text.
@@ -291,7 +291,7 @@ impl<'h> LockHolds<'_, 'h> {
                     let mut anomaly = self.anomaly(&[hold.acquire, other.acquire], because);
                     let earlier = other.acquire.res_time().unwrap_or_default();
                     anomaly
-                        .explain
+                        .evidence
                         .push(marks::related(other.acquire, format!("granted at {earlier}")));
                     marks::labelled(anomaly, format!("granted at {since}, while it is still held"))
                 });

@@ -12,9 +12,8 @@ use danso_checkers_common::finding::anomaly;
 use danso_checkers_common::limits::{CheckError, check_time};
 use danso_checkers_common::marks;
 use danso_checkers_common::objects::describe;
-use danso_vocab::codec::remark::RemarkKind;
 use danso_vocab::words::joined;
-use danso_vocab::{Anomaly, Limits, Op, Value};
+use danso_vocab::{Anomaly, Evidence, Limits, Op, Value};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::changes::{Changes, Known};
@@ -322,12 +321,12 @@ impl<'a> Outcomes<'a> {
             None => "; no order of the writes explains this".to_owned(),
         };
         let others = joined(subjects[1..].iter().take(MAX_NAMED).map(|it| it.describe().1), "and");
-        let explain = (!others.is_empty()).then(|| format!("in addition, {others}"));
+        let addition = (!others.is_empty()).then(|| format!("in addition, {others}"));
         let mut seen = FxHashSet::default();
         ops.retain(|op| seen.insert(op.id()));
-        let explain = RemarkKind::Reasoning.lines(explain);
+        let evidence = Vec::from_iter(addition.map(Evidence::Reasoning));
         let anomaly = anomaly(Some(key.into()), ops, because);
-        marks::with_label(Anomaly { name: name.into(), explain, ..anomaly })
+        marks::with_label(Anomaly { name: name.into(), evidence, ..anomaly })
     }
 }
 

@@ -11,8 +11,7 @@ use danso_checkers_common::brief::brief;
 use danso_checkers_common::finding::{FindingBuilder, anomaly};
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::objects::describe;
-use danso_vocab::codec::remark::RemarkKind;
-use danso_vocab::{Anomaly, Limits, Op, Process, Status, Value};
+use danso_vocab::{Anomaly, Evidence, Limits, Op, Process, Status, Value};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::changes::{Changes, Known};
@@ -383,16 +382,16 @@ impl<'a> Stream<'a> {
             let between = self.received[since..at].iter().map(|it| it.op);
             let ops: Vec<_> = [op, missing.op].into_iter().chain(between).collect();
             let compacted = compactions.range(change.revision..).next();
-            let explain = compacted.filter(|(_, by)| by.inv_rank() < op.res_rank());
-            let explain = explain.map(|(oldest, by)| {
+            let compacted = compacted.filter(|(_, by)| by.inv_rank() < op.res_rank());
+            let reasoning = compacted.map(|(oldest, by)| {
                 format!(
                     "{} shows that the history was compacted to revision {oldest}; a watch must \
                      then deliver every change or be refused",
                     describe(*by)
                 )
             });
-            let explain = RemarkKind::Reasoning.lines(explain);
-            Anomaly { explain, ..self.anomaly(Some(&change.key), &ops, &what) }
+            let evidence = Vec::from_iter(reasoning.map(Evidence::Reasoning));
+            Anomaly { evidence, ..self.anomaly(Some(&change.key), &ops, &what) }
         });
     }
 }

@@ -118,7 +118,7 @@ fn a_deletion_at_the_compacted_revision_is_explained() {
     );
     let anomaly = &finding.anomalies[0];
     assert_eq!(anomaly.ops.iter().map(|op| op.0).collect::<Vec<_>>(), [10, 2, 8]);
-    assert!(anomaly.explain[0].contains("compacted to revision 3"), "{:?}", anomaly.explain);
+    assert!(anomaly.lines()[0].contains("compacted to revision 3"), "{:?}", anomaly.lines());
 }
 
 #[test]

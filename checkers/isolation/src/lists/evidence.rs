@@ -227,7 +227,7 @@ impl<'h> AppendOrder<'_, 'h> {
         let mut anomaly = anomaly("incompatible-order", Some(&k), &[op, other], why);
         let (own, theirs) = (txns.value(one), txns.value(two));
         let label = format_args!("has {own} where {} has {theirs}", TxnName::from(other));
-        anomaly.explain.push(marks::wrong(op, label));
+        anomaly.evidence.push(marks::wrong(op, label));
         add_ops(&mut anomaly, self.appenders([&one, &two]));
         // If both reads show both elements, their appends form a cycle.
         let (by_one, by_two) = (self.writer(one), self.writer(two));

@@ -83,7 +83,7 @@ fn each_possible_writer_is_a_case() {
     let history = script(&[one, one, two, read]);
     let finding = checker.check(&history, &Limits::default());
     assert_eq!(finding.anomalies[0].ops.len(), 4);
-    let text = finding.anomalies[0].explain.concat();
+    let text = finding.anomalies[0].lines().concat();
     for writer in ["T0", "T2"] {
         assert!(text.contains(&format!("if T6 read key x as 1 from {writer}")), "{text}");
     }

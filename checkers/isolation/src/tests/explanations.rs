@@ -3,6 +3,7 @@
 use danso_checkers_common::testing::Shape;
 use danso_testing::assert_coverage;
 use danso_vocab::certificate::TxnProof;
+use danso_vocab::evidence::{Evidence, Mark};
 use danso_vocab::{Anomaly, Event, Figure, Op, OpId, Outcome};
 
 use super::*;
@@ -48,7 +49,7 @@ fn longer(rng: &mut Rng, kind: StoreConfig) -> History {
 }
 
 fn cases_of(anomaly: &Anomaly) -> usize {
-    anomaly.explain.iter().filter(|line| line.starts_with("case ")).count()
+    anomaly.lines().iter().filter(|line| line.starts_with("case ")).count()
 }
 
 #[test]
@@ -121,13 +122,12 @@ fn explanations_label_transactions_and_keys() {
     let read = "T2 read key 5 as [], so it precedes T0, which appended 7 to key 5";
     let time = "T0 completed before T2 was invoked";
     assert_eq!(stale.because, format!("T2 and T0 must each precede the other: {read}; {time}"));
-    let lines = [
-        &format!("T2 → T0 (rw): {read}"),
-        &format!("T0 → T2 (rt): {time}"),
-        "the lines above are: reasoning",
-        "mark: wrong | op: 2 | label: misses a write of T0",
-    ];
-    assert_eq!(stale.explain, lines);
+    let lines = [format!("T2 → T0 (rw): {read}"), format!("T0 → T2 (rt): {time}")];
+    let mark = Mark::wrong(OpId(2), "misses a write of T0");
+    assert_eq!(
+        stale.evidence,
+        [lines.map(Evidence::Reasoning).as_slice(), &[mark.into()]].concat()
+    );
     let Some(Figure::Graph(graph)) = stale.figure else { panic!("no graph") };
     let labels: Vec<_> = graph.vertices.iter().map(|v| (v.words.as_str(), v.op)).collect();
     let wanted = [("T2: read key 5 as []", 2), ("T0: append 7 to key 5", 0)];
@@ -175,7 +175,7 @@ fn each_order_of_versions_is_a_case() {
     let checker = checker(Some(false), &[("consistency", "serializable".into())]);
     let finding = checker.check(&history, &Limits::default());
     let anomaly = &finding.anomalies[0];
-    let text = anomaly.explain.join("\n");
+    let text = anomaly.lines().join("\n");
     for part in ["case 1: if T", "case 2: if T", "read key y as nil", "read key z as nil", "would"]
     {
         assert!(text.contains(part), "{part}\n{text}");

@@ -89,7 +89,7 @@ fn reads_of_one_unwritten_value_point_to_the_option() {
         for lists in [Some(false), None] {
             let history = script(&[("ok", first), ("ok", second)]);
             let finding = checker(lists, &[]).check(&history, &Limits::default());
-            let mut lines = finding.anomalies[0].explain.clone();
+            let mut lines = finding.anomalies[0].lines();
             lines.retain(|line| !line.starts_with("mark: "));
             let text = lines.concat();
             assert!(text.contains(hint) && text.is_empty() == hint.is_empty(), "{second}: {text}");

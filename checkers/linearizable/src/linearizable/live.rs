@@ -1,13 +1,10 @@
 //! `PrefixChecker`: checks a history event by event, without a clock.
 
-use std::marker::PhantomData;
 use std::ops::Deref;
 
 use danso_vocab::{
-    Checker, Event, HistoryBuilder, Limits, LiveChecker, LiveViolation, Model, Time, Verdict,
+    Checker, Event, HistoryBuilder, Limits, LiveChecker, LiveViolation, Time, Verdict,
 };
-
-use super::Linearizable;
 
 /// The number of events up to which a check follows each one.
 const CHECK_EVERY_EVENT_UP_TO: usize = 16;
@@ -78,41 +75,5 @@ impl<C: Deref<Target: Checker>> LiveChecker for PrefixChecker<C> {
 
     fn left_out(&self) -> Vec<String> {
         self.left_out.iter().cloned().collect()
-    }
-}
-
-/// What [`Checker::live`] returns, under the name and with the type of the first release.
-#[deprecated(note = "use `Checker::live`")]
-pub struct Live<'m, M> {
-    checker: PrefixChecker<Box<dyn Checker>>,
-    model: PhantomData<&'m M>,
-}
-
-#[allow(deprecated, reason = "this is its implementation")]
-impl<'m, M: Model + Clone + 'static> Live<'m, M> {
-    /// Begins with an empty history.
-    pub fn new(model: &'m M, limits: &Limits) -> Live<'m, M> {
-        let checker: Box<dyn Checker> = Box::new(Linearizable::new(model.clone()));
-        Live { checker: PrefixChecker::new(checker, limits), model: PhantomData }
-    }
-
-    /// The memory it uses for events.
-    pub fn bytes(&self) -> usize {
-        self.checker.events.capacity() * size_of::<(u32, Time, Event)>()
-    }
-}
-
-#[allow(deprecated, reason = "this is its implementation")]
-impl<M> LiveChecker for Live<'_, M> {
-    fn event(&mut self, index: u32, time: Time, event: &Event) -> Option<LiveViolation> {
-        self.checker.event(index, time, event)
-    }
-
-    fn finish(&mut self) -> Option<LiveViolation> {
-        self.checker.finish()
-    }
-
-    fn left_out(&self) -> Vec<String> {
-        self.checker.left_out()
     }
 }

@@ -40,10 +40,9 @@ use danso_checkers_common::brief::brief;
 use danso_checkers_common::index::Row;
 use danso_checkers_common::marks;
 use danso_checkers_common::minimize::minimize;
-use danso_vocab::codec::mark::{Mark, MarkKind};
-use danso_vocab::codec::remark::RemarkKind;
+use danso_vocab::evidence::{Mark, MarkKind};
 use danso_vocab::words::joined;
-use danso_vocab::{Anomaly, History, Op, OpId, RegisterAccess, Ret, Status, Value};
+use danso_vocab::{Anomaly, Evidence, History, Op, OpId, RegisterAccess, Ret, Status, Value};
 use expected::Expected;
 
 use super::object::erased::ErasedModel;
@@ -115,7 +114,7 @@ impl<'h> RecordedObject<'_, 'h> {
 
 /// The explanation of a refuted object.
 pub(super) struct Violation {
-    pub(super) anomaly: Anomaly,
+    pub(super) anomaly: Box<Anomaly>,
     /// The rank of the response that made it impossible.
     pub(super) at: u32,
     /// Another case, if that was the first on its object.
@@ -124,7 +123,7 @@ pub(super) struct Violation {
 
 impl Violation {
     fn new(anomaly: Anomaly, at: u32) -> Violation {
-        Violation { anomaly: marks::with_label(anomaly), at, earlier: None }
+        Violation { anomaly: Box::new(marks::with_label(anomaly)), at, earlier: None }
     }
 
     pub(super) fn is_stale_read(&self) -> bool {
@@ -137,18 +136,17 @@ impl Violation {
         let [read, first_read] = [&self, &first].map(|it| it.anomaly.ops.first().copied());
         let result = |read: Option<OpId>| history.op(read?).map(|op| (op.arg(), op.ret()));
         if result(read) != result(first_read) {
-            self.earlier = Some(Box::new(first.anomaly));
+            self.earlier = Some(first.anomaly);
         } else if read != first_read {
-            let lines = &mut self.anomaly.explain;
-            lines.retain(|line| Mark::from_line(line).is_none());
-            let Anomaly { explain, ops, .. } = first.anomaly;
-            let marks: Vec<_> = explain.iter().filter_map(|line| Mark::from_line(line)).collect();
-            lines.extend(marks.iter().map(Mark::to_string));
-            lines.extend(ops.get(1).map(|missed| MarkKind::Related.line(*missed, "")));
+            let evidence = &mut self.anomaly.evidence;
+            evidence.retain(|line| !matches!(line, Evidence::Mark(_)));
+            let first = &first.anomaly;
+            evidence.extend(first.marks().cloned().map(Evidence::Mark));
+            evidence.extend(first.ops.get(1).map(|missed| Mark::related(*missed, "").into()));
             // The label of the later read could name a write that is no longer marked.
-            let wrong = marks.iter().find(|mark| mark.kind == MarkKind::Wrong);
+            let wrong = first.marks().find(|mark| mark.kind == MarkKind::Wrong);
             let label = wrong.map_or("", |mark| &mark.label);
-            lines.extend(read.map(|read| MarkKind::Wrong.line(read, label)));
+            evidence.extend(read.map(|read| Mark::wrong(read, label).into()));
         }
         Violation { at: first.at, ..self }
     }
@@ -217,7 +215,7 @@ pub(super) fn explain(prober: &mut Prober<'_>, guess: Option<Item>) -> Option<Vi
         });
     let orders = Orders::new(object, &mut prober.machine, &core, None);
     let mut pattern = match kinds::find_in(&whole, object, &core, &stuck) {
-        Some(pattern) => Pattern { explain: Vec::new(), ..pattern },
+        Some(pattern) => Pattern { evidence: Vec::new(), ..pattern },
         None => match object.access(&stuck) {
             Some(Access::Misses(_)) => Pattern::new("wrong-refusal", vec![stuck.row], None),
             _ => Pattern::new(NON_LINEARIZABLE, vec![stuck.row], None),
@@ -236,7 +234,7 @@ pub(super) fn explain(prober: &mut Prober<'_>, guess: Option<Item>) -> Option<Vi
     // The sentences of models with patterns stay short.
     if kinds::has_patterns(whole.model) {
         if pattern.hint.is_none() {
-            pattern.explain.extend(RemarkKind::Fact.lines(expected));
+            pattern.evidence.extend(expected.map(Evidence::Text));
         }
         expected = None;
     }
@@ -419,17 +417,17 @@ fn anomaly(
     listed.sort_unstable();
     let others = core.iter().rev().map(|item| item.row);
     rows.extend(others.filter(|row| listed.binary_search(row).is_err()));
-    let mut explain = pattern.explain;
-    explain.extend(RemarkKind::Reasoning.lines(orders.lines()));
-    explain.extend(RemarkKind::Advice.lines(pattern.hint));
+    let mut evidence = pattern.evidence;
+    evidence.extend(orders.lines().into_iter().map(Evidence::Reasoning));
+    evidence.extend(pattern.hint.map(Evidence::Advice));
     if let Some(label) = pattern.label {
         let wrong = rows[0].op(object.history);
-        explain.push(marks::wrong(wrong, label));
-        explain.extend(last_right(object, wrong).map(|item| marks::right(object.op(item), "")));
+        evidence.push(marks::wrong(wrong, label));
+        evidence.extend(last_right(object, wrong).map(|item| marks::right(object.op(item), "")));
     }
     if rows.len() > MAX_LISTED_OPS {
         let limit = format!("only {MAX_LISTED_OPS} of {} operations are listed", rows.len());
-        explain.extend(RemarkKind::Fact.lines([limit]));
+        evidence.push(Evidence::Text(limit));
         rows.truncate(MAX_LISTED_OPS);
     }
     Anomaly {
@@ -437,8 +435,9 @@ fn anomaly(
         key: object.key.clone(),
         ops: rows.iter().map(|row| row.op(object.history).id()).collect(),
         because: pattern.because.unwrap_or_else(because),
-        explain,
+        evidence,
         figure: orders.figure().or(pattern.figure),
+        ..Anomaly::default()
     }
 }
 

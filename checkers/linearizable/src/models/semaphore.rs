@@ -47,12 +47,6 @@ impl Semaphore {
     pub fn with_initial(initial: &Value) -> Self {
         Semaphore::new(permits(initial).unwrap_or(1))
     }
-
-    /// The name of [`Semaphore::with_initial`] in earlier releases.
-    #[deprecated(note = "renamed to `with_initial`")]
-    pub fn of(initial: &Value) -> Self {
-        Semaphore::with_initial(initial)
-    }
 }
 
 impl Model for Semaphore {

@@ -92,7 +92,3 @@ impl fmt::Display for Edge {
         out.write_str(self.words())
     }
 }
-
-/// The former name of [`JournalEvent`].
-#[deprecated(note = "renamed to `JournalEvent`")]
-pub type Happening = JournalEvent;

@@ -140,6 +140,6 @@ fn journal_rewritten(history: &History, found: &(String, usize, Row, Row)) -> An
     let because = format!(
         "the journal of {service} must only grow, but {one} and {other} disagree about position {at}"
     );
-    let explain = vec![marks::wrong(ops[1], "differs from the other read of the journal")];
-    Anomaly { explain, ..anomaly(Some(service.as_str().into()), ops, because) }
+    anomaly(Some(service.as_str().into()), ops, because)
+        .with(marks::wrong(ops[1], "differs from the other read of the journal"))
 }

@@ -173,11 +173,3 @@ fn amount_fields(quantity: &Quantity) -> AmountFields {
         held: held.chain(quantity.returned.iter().map(|field| (name(field), true))).collect(),
     }
 }
-
-/// The former name of [`SagaStep`].
-#[deprecated(note = "renamed to `SagaStep`")]
-pub type Step = SagaStep;
-
-/// The former name of [`AmountFields`].
-#[deprecated(note = "renamed to `AmountFields`")]
-pub type Ledger = AmountFields;

@@ -44,7 +44,7 @@ pub(super) fn reused_keys(
             let ops = [first, at].map(|at| effects.row[at].op(history));
             let mut anomaly = anomaly(Some(key.clone()), ops, because);
             anomaly
-                .explain
+                .evidence
                 .push(marks::wrong(ops[1], "has a second effect of the idempotency key"));
             anomaly
         });

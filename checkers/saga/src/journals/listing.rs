@@ -1,7 +1,7 @@
 //! All entries of one saga as rows for reports, in an order that the journals allow.
 
 use danso_vocab::Status;
-use danso_vocab::codec::saga_row::{RowResult, SagaRow};
+use danso_vocab::evidence::{RowResult, SagaRow};
 
 use super::entries::Entries;
 use crate::effects::clock::Clock;

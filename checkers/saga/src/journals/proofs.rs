@@ -1,6 +1,6 @@
 //! What the journals prove about one saga: the order of its entries, and that an entry is missing.
 
-use danso_vocab::codec::saga_row::SagaRow;
+use danso_vocab::evidence::SagaRow;
 use danso_vocab::{Op, OpId, Value};
 
 use super::entries::{DECIDER, Entries, NO_JOURNAL};

@@ -9,8 +9,7 @@ use std::fmt;
 
 use danso_checkers_common::brief::brief;
 use danso_checkers_common::marks;
-use danso_vocab::codec::remark::RemarkKind;
-use danso_vocab::{Anomaly, OpId, Value};
+use danso_vocab::{Anomaly, Evidence, OpId, Value};
 
 use crate::effects::clock::number;
 use crate::judge::tally::AnomalyTally;
@@ -184,8 +183,12 @@ impl<'a> Balance<'a> {
             key: (!object.is_empty()).then(|| object.into()),
             ops: self.states.iter().map(|(_, op)| *op).collect(),
             because: format!("{quantity} is not conserved: {what}"),
-            explain: RemarkKind::Fact.lines(self.states.iter().map(|(state, _)| state.to_string())),
-            figure: None,
+            evidence: self
+                .states
+                .iter()
+                .map(|(state, _)| Evidence::Text(state.to_string()))
+                .collect(),
+            ..Anomaly::default()
         };
         tally.add(NAME, || {
             marks::labelled(anomaly(), format!("{} is not conserved", self.quantity.name))

@@ -1,6 +1,6 @@
 //! [`Case`]: the effects of one saga as sets of steps, and the effects that it still lacks.
 
-use danso_vocab::codec::saga_row::SagaRow;
+use danso_vocab::evidence::SagaRow;
 use danso_vocab::{OpId, Value};
 
 use super::verdict::Remarks;

@@ -17,7 +17,7 @@ const ADVICE: &str = "set rows = \"effects\" in [saga] if a row records a real e
 /// undecided, unless its step may have happened.
 pub(super) fn judge(case: &Case<'_>, evidence: &dyn Coverage, ruling: &mut Ruling) -> u64 {
     let table = case.table;
-    if table.rows.is_some() || table.has_former_rules || case.compensations == 0 {
+    if table.rows.is_some() || case.compensations == 0 {
         return 0;
     }
     let steps = |attempt: Attempt| -> FxHashSet<_> {

@@ -73,25 +73,15 @@ pub(super) struct Saga {
 pub(super) struct RunConfig {
     pub(super) shared_clock: bool,
     pub(super) shared_data: bool,
-    #[serde(rename = "run separates items")]
-    pub(super) separates_items: bool,
     #[serde(rename = "run deadline")]
     pub(super) deadline: Option<TimeSpan>,
     #[serde(rename = "run promise")]
     pub(super) promise: Option<Promise>,
-    #[serde(rename = "run has former rules")]
-    pub(super) has_former_rules: bool,
 }
 
 impl RunConfig {
-    pub(super) const KEYS: [&str; 6] = [
-        "run separates items",
-        "shared-clock",
-        "shared-data",
-        "run deadline",
-        "run promise",
-        "run has former rules",
-    ];
+    pub(super) const KEYS: [&str; 4] =
+        ["shared-clock", "shared-data", "run deadline", "run promise"];
 }
 
 /// A step and its compensation.

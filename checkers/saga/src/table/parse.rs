@@ -12,9 +12,7 @@ use super::config::{
     ConditionConfig, Name, RunConfig, Saga, SagaEffect, SagaQuantity, SagaStep, Scalar, TimeUnit,
 };
 use super::field::{Field, decimal};
-use super::{
-    EffectFields, Initial, Promise, Quantity, Reported, SagaTable, StepKind, TableError, TableStep,
-};
+use super::{EffectFields, Initial, Promise, Quantity, Reported, SagaTable, StepKind, TableStep};
 
 type Parsed<T> = Result<T, ConfigError>;
 
@@ -24,17 +22,7 @@ impl SagaTable {
     ///
     /// # Errors
     /// If a key is unknown or has an invalid value.
-    pub fn parse(table: &BTreeMap<String, Value>) -> Result<SagaTable, TableError> {
-        Self::read(table).map_err(|error| TableError { path: error.at, why: error.why })
-    }
-
-    /// The schema of `[saga]`. It refers to the definition `Value` of `[workload]`.
-    #[doc(hidden)]
-    pub fn schema(generator: &mut SchemaGenerator) -> Schema {
-        generator.subschema_for::<Saga>()
-    }
-
-    fn read(table: &BTreeMap<String, Value>) -> Parsed<SagaTable> {
+    pub fn parse(table: &BTreeMap<String, Value>) -> Result<SagaTable, ConfigError> {
         let (run, saga) =
             table.clone().into_iter().partition(|(key, _)| RunConfig::KEYS.contains(&key.as_str()));
         let saga: Saga = danso_config::parse(&Value::Map(saga))?;
@@ -66,17 +54,21 @@ impl SagaTable {
             recovery: saga.recovery.map(|time| time.0),
             deadline: run.deadline.map(|time| time.0),
             promise: match run.promise {
-                Some(promise) if saga.recovery.is_none() && !run.has_former_rules => promise,
+                Some(promise) if saga.recovery.is_none() => promise,
                 _ => Promise::Test,
             },
             rows: saga.rows,
-            has_former_rules: run.has_former_rules,
             export: saga.export,
             max_skew: saga.max_skew.map(|time| time.0),
             shared_clock: run.shared_clock,
             shared_data: run.shared_data,
-            separates_items: run.separates_items,
         })
+    }
+
+    /// The schema of `[saga]`. It refers to the definition `Value` of `[workload]`.
+    #[doc(hidden)]
+    pub fn schema(generator: &mut SchemaGenerator) -> Schema {
+        generator.subschema_for::<Saga>()
     }
 }
 

@@ -1,6 +1,6 @@
 //! Failed and refused attempts, optional steps, and retriable steps without a pivot.
 
-use danso_vocab::codec::saga_row::SagaRow;
+use danso_vocab::evidence::SagaRow;
 use danso_vocab::{Finding, Limits, Value};
 
 use super::{Recorder, check_file, expect, rows, table, trip, value, well_formed};
@@ -70,7 +70,7 @@ fn an_anomaly_lists_every_attempt_and_marks_its_own() {
         let finding =
             check_attempts(&trip("shared-clock = true"), "cancelled", &attempts(steps), None);
         let line = |it: &SagaRow| [&it.step, it.result.word(), &it.problem].join(",");
-        SagaRow::from_anomaly(&finding.anomalies[0]).iter().map(line).collect::<Vec<_>>()
+        finding.anomalies[0].saga_rows().iter().map(line).collect::<Vec<_>>()
     };
     let expected = [
         "start,requested,",
@@ -157,5 +157,5 @@ fn a_refusal_in_the_first_row_may_answer_a_repeated_request() {
     };
     expect(&check("t book_flight, t book_flight!"), "unknown", "before the first row");
     let lost = check("t book_flight!, t book_flight");
-    assert!(lost.anomalies[0].explain.iter().any(|line| line.contains("no attempt before")));
+    assert!(lost.anomalies[0].lines().iter().any(|line| line.contains("no attempt before")));
 }

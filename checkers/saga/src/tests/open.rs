@@ -28,12 +28,11 @@ fn an_open_saga_is_an_anomaly_only_with_a_bound() {
         ("'run promise' = 'test'", true),
         ("'run promise' = 'hunt'", true),
         ("'run promise' = 'none'\nrecovery = '1s'", false),
-        ("'run promise' = 'none'\n'run has former rules' = true", false),
     ] {
         let finding = run(keys, "book_flight", &open);
         expect(&finding, "incomplete-saga", "");
         assert_eq!(finding.stats.contains_key(OVERDUE), is_by_deadline, "{keys}");
-        assert!(finding.anomalies[0].explain.concat().contains("a longer timer"), "{keys}");
+        assert!(finding.anomalies[0].lines().concat().contains("a longer timer"), "{keys}");
     }
 }
 
@@ -55,9 +54,7 @@ fn a_saga_that_has_ended_or_is_forgotten_needs_no_bound() {
 #[test]
 fn only_the_last_status_must_be_defined() {
     let [pending, booked] = ["PENDING", "booked"].map(Value::from);
-    let ends = [pending.clone(), booked.clone()];
-    expect(&run("", ALL, &ends), "valid", "2 sagas committed");
-    expect(&run("'run has former rules' = true", ALL, &ends), "unknown", "`PENDING`");
+    expect(&run("", ALL, &[pending.clone(), booked.clone()]), "valid", "2 sagas committed");
     expect(
         &run("", ALL, &[booked, pending]),
         "unknown",

@@ -11,9 +11,9 @@ fn a_mistake_is_named_with_its_place() {
     for (keys, message) in [
         ("", "saga.steps: missing"),
         (&many, "there are 33 steps; a saga has at most 32"),
-        (r#"steps = [{ undo = "a" }]"#, "saga.steps[0]: missing field `do`"),
+        (r#"steps = [{ undo = "a" }]"#, "saga.steps.0: missing field `do`"),
         (r#"steps = [{ do = "a", servise = "x" }]"#, "did you mean `service`?"),
-        (r#"steps = [{ do = "a" }, { do = "b", undo = "a" }]"#, "steps[1].undo: `a` is used twice"),
+        (r#"steps = [{ do = "a" }, { do = "b", undo = "a" }]"#, "steps.1.undo: `a` is used twice"),
         (r#"steps = [{ do = "a", after = ["b"] }, { do = "b" }]"#, "no earlier step `b`"),
         (r#"steps = [{ do = "a", undo = "b", kind = "pivot" }]"#, "a pivot is never compensated"),
         (
@@ -30,7 +30,7 @@ fn a_mistake_is_named_with_its_place() {
         ),
         (
             &format!("{one}\nconserved = [{{ name = \"x\", take = [\"b\"] }}]"),
-            "take[0]: there is no step",
+            "take.0: there is no step",
         ),
         (
             &format!("{one}\nconserved = [{{ name = \"x\", take = [\"a\"], free = \"f\" }}]"),

@@ -46,7 +46,6 @@ fn a_refund_needs_its_charge_if_rows_are_effects() {
             r#"rows = "effects" in [saga] if a row records a real effect, or rows = "requests""#,
         ),
         ("", 0, "valid", r#"1 compensation had no step, which rows = "effects""#),
-        ("'run has former rules' = true", 5, "valid", "1 aborted"),
     ] {
         let keys = format!("{keys}\nexport = 'complete'");
         expect(&file(&keys, "reserve refund release aborted", amount), result, reason);

@@ -97,6 +97,8 @@ fn names_and_comments_have_no_more_banned_words() {
 const MESSAGE_READERS: &[(&str, &str)] = &[
     ("harness/vocab/src/stored/", "the marks in stored files"),
     ("workloads/src/optional.rs", "the released mark of a user's optional operation"),
+    ("harness/migrate/src/results", "the results of earlier releases"),
+    ("harness/record/src/notes/fault.rs", "the mark of an assumed effect in a stored note"),
     ("checkers/common/src/truth", "the sentences of anomalies, in tests"),
     ("targets/adapters/src/client/sql/outcomes.rs", "SQL, in tests"),
     ("targets/adapters/src/client/sql/stand_in.rs", "SQL, in tests"),

@@ -76,11 +76,10 @@ const IMPURE_IN_HUNT: &[&str] = &[
     "RecordedBug",
 ];
 
-/// The ways to scan notes or to parse `explain`.
-const UNTYPED_READS: &[&str] =
-    &[".notes()", "History::notes", ".explain", "Row::from_line", "Row::from_anomaly"];
-/// The types of `danso_vocab` for which `danso_record` has its own.
-const RELEASED_TYPES: &[&str] = &["Results", "Finding", "Anomaly", "Note", "Event"];
+/// The ways to scan notes.
+const UNTYPED_READS: &[&str] = &[".notes()", "History::notes"];
+/// The types of `danso_vocab` that hold notes without a meaning.
+const UNTYPED_NOTES: &[&str] = &["Note", "Event"];
 
 #[test]
 fn modules_import_only_lower_layers() {
@@ -175,7 +174,7 @@ fn imports_are_found_however_they_are_written() {
 }
 
 #[test]
-fn only_the_record_reads_notes_and_explain() {
+fn only_the_record_reads_notes() {
     let mut problems = Vec::new();
     for krate in ["judge", "runner", "hunt", "cli", "../reports"] {
         for Source { path, text, .. } in all_sources(krate) {
@@ -183,52 +182,37 @@ fn only_the_record_reads_notes_and_explain() {
                 continue;
             }
             let mut found = untyped_reads(product(&text));
-            // The other two call checkers, and export the released types.
+            // The other two build histories, and export their types.
             if !["runner", "cli"].contains(&krate) {
-                found.extend(released_types(product(&text)));
+                found.extend(note_types(product(&text)));
             }
             problems.extend(found.iter().map(|name| format!("{krate}/{}: {name}", path.display())));
         }
     }
-    assert!(
-        problems.is_empty(),
-        "use the timeline and the evidence of danso-record: {problems:#?}"
-    );
+    assert!(problems.is_empty(), "use the timeline of danso-record: {problems:#?}");
 }
 
-/// The uses of the notes of a history, and of the lines of a released anomaly.
+/// The uses of the notes of a history.
 fn untyped_reads(text: &str) -> Vec<&'static str> {
     let code = code(text);
     let is_used = |name: &&str| {
-        code.match_indices(name).any(|(at, _)| {
-            // In a template of a page, `ol .explain` is a class.
-            !code[..at].ends_with("ol ") && !code[at + name.len()..].starts_with(is_in_name)
-        })
+        code.match_indices(name).any(|(at, _)| !code[at + name.len()..].starts_with(is_in_name))
     };
     UNTYPED_READS.iter().copied().filter(is_used).collect()
 }
 
-fn released_types(text: &str) -> Vec<&'static str> {
+fn note_types(text: &str) -> Vec<&'static str> {
     let names: Vec<_> = paths(text, &["danso_vocab"]).into_iter().flatten().collect();
-    RELEASED_TYPES
-        .iter()
-        .copied()
-        .filter(|wanted| names.iter().any(|name| name == wanted))
-        .collect()
+    UNTYPED_NOTES.iter().copied().filter(|wanted| names.iter().any(|name| name == wanted)).collect()
 }
 
 #[test]
 fn untyped_reads_are_found_however_they_are_written() {
-    for text in [
-        "history\n    .notes()",
-        "map(History::notes)",
-        "a\n    .explain\n",
-        "SagaRow::from_line(x)",
-    ] {
+    for text in ["history\n    .notes()", "map(History::notes)"] {
         assert_eq!(untyped_reads(text).len(), 1, "{text}");
     }
-    assert_eq!(untyped_reads("proof.notes.len(); x.explained(); // y.explain"), [""; 0]);
-    assert_eq!(released_types("use danso_vocab::{verdict::Anomaly as A, Time};"), ["Anomaly"]);
+    assert_eq!(untyped_reads("proof.notes.len(); // y.notes()"), [""; 0]);
+    assert_eq!(note_types("use danso_vocab::{event::Note as N, Time};"), ["Note"]);
 }
 
 /// A file of the crate.

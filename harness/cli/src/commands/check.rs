@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueEnum};
 use danso_checkers::linearizable::Algorithm;
+use danso_record::Judgement;
 use danso_record::judgement::Doubt;
-use danso_record::{Judgement, released};
 use danso_runner::check::budget::Budget;
 use danso_runner::check::load::{self, Loaded};
 use danso_runner::check::model::{self, SelectedChecker, change_params};
@@ -18,7 +18,6 @@ use danso_runner::check::{
 };
 use danso_runner::common::error::usage;
 use danso_runner::common::shell;
-use danso_vocab::stored::RunFacts;
 use danso_vocab::words::counted;
 use danso_vocab::{Finding, History, Op, Value, Verdict, codec};
 use serde_json::json;
@@ -204,7 +203,7 @@ fn check_one(
             .map_err(|e| usage(format!("--report {}: {e}", file.display())))?;
     }
     let exit = Exit::from_verdict(judgement.verdict);
-    let stored = released::write(&judgement);
+    let stored = danso_record::results::write(&judgement);
     if args.json {
         loaded.notices.iter().for_each(|notice| say_on_stderr!("note: {}: {notice}", loaded.name));
         if args.read.merge || args.histories.len() == 1 {
@@ -265,7 +264,6 @@ fn judge_by_model(
 }
 
 fn judge_findings(loaded: &Loaded, findings: Vec<Finding>) -> Judgement {
-    let findings = released::from_findings(findings);
     danso_judge::judge(&loaded.history, loaded.plan.as_ref(), &[], findings, None)
 }
 
@@ -273,8 +271,7 @@ fn judge_findings(loaded: &Loaded, findings: Vec<Finding>) -> Judgement {
 fn complete(judgement: &mut Judgement, loaded: &Loaded) {
     judgement.reproduce = shell::danso(&command_line());
     judgement.environment = record::machine();
-    let time_zero = loaded.judgement.as_ref().and_then(|run| run.facts().time_zero);
-    RunFacts { time_zero, ..RunFacts::default() }.store(&mut judgement.environment);
+    judgement.time_zero = loaded.judgement.as_ref().and_then(|run| run.time_zero.clone());
     record::explain(loaded, judgement);
     if loaded.plan.is_some() {
         danso_judge::align_reason(judgement);

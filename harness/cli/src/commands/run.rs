@@ -7,7 +7,6 @@ use danso_engine::record::run_dir::RunDir;
 use danso_engine::target::capabilities::{Capabilities, Need};
 use danso_record::explanation::Explanation;
 use danso_record::notes::FailedRehearsal;
-use danso_record::released;
 use danso_runner::common::error::usage;
 use danso_runner::common::observer::Observer;
 use danso_runner::common::shell;
@@ -127,7 +126,7 @@ pub(crate) fn run(args: &RunArgs) -> anyhow::Result<Exit> {
     suite.file = Some(args.test.test.clone()).filter(|file| is_test_file(file));
     github::report(&suite)?;
     if args.json {
-        json::print_stored(&released::write(&ended.judgement), ended.run_dir.root())?;
+        json::print_stored(&danso_record::results::write(&ended.judgement), ended.run_dir.root())?;
     }
     Ok(Exit::from_verdict(ended.judgement.verdict))
 }

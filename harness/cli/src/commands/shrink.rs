@@ -8,7 +8,7 @@ use clap::Args;
 use danso_checkers::find;
 use danso_checkers::saga::TableChecker;
 use danso_checkers::shrink::{Refusal, Without};
-use danso_record::{Judgement, released};
+use danso_record::Judgement;
 use danso_reports::Summary;
 use danso_runner::check::budget::Budget;
 use danso_runner::check::checkers::within;
@@ -331,7 +331,7 @@ fn print(
 fn explain(loaded: &Loaded, anomaly: &Anomaly) {
     let mut judgement = Judgement {
         verdict: Verdict::Invalid,
-        findings: released::from_findings(vec![Finding::invalid("", vec![anomaly.clone()])]),
+        findings: vec![Finding::invalid("", vec![anomaly.clone()])],
         ..loaded.judgement.clone().unwrap_or_default()
     };
     record::explain(loaded, &mut judgement);
@@ -372,8 +372,7 @@ fn as_json(small: &ShrunkHistory, out: &Path) -> serde_json::Value {
 /// Writes the report of the small history, if one was asked for.
 fn write_report(args: &ShrinkArgs, history: History, finding: Finding) -> anyhow::Result<()> {
     let Some(file) = &args.report else { return Ok(()) };
-    let mut judgement =
-        danso_judge::judge(&history, None, &[], released::from_findings(vec![finding]), None);
+    let mut judgement = danso_judge::judge(&history, None, &[], vec![finding], None);
     judgement.reproduce = shell::danso(&command_line());
     judgement.environment = record::machine();
     let loaded = load::from_history(args.out.display().to_string(), history);

@@ -6,7 +6,7 @@ use std::io::{self, Read, Seek, SeekFrom};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, SystemTime};
 
-use danso_record::{Judgement, released};
+use danso_record::Judgement;
 use danso_reports::browse::{Listed, Run, State};
 use danso_runner::run::run_lock;
 use danso_vocab::codec::{self, json};
@@ -179,7 +179,7 @@ impl Runs {
     pub(super) fn judgement(&self, place: &RelativePath) -> Result<Judgement, String> {
         let bytes = self.root.read(&place.join("results.json"), MAX_FILE_BYTES);
         let bytes = bytes.map_err(|e| format!("results.json cannot be read: {e}"))?;
-        released::read(&bytes).map_err(|error| error.in_file(&"results.json"))
+        danso_migrate::results(&bytes).map_err(|error| error.in_file(&"results.json"))
     }
 
     /// The time of the last event.

@@ -2,9 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use danso_record::released;
 use danso_runner::run::launch::FinishedRun;
-use danso_vocab::{Results, Verdict};
+use danso_vocab::{Anomaly, Verdict};
 
 /// The result of a test. The complete data, with the history and a page to read, is in
 /// [`Report::path`].
@@ -13,7 +12,10 @@ use danso_vocab::{Results, Verdict};
 pub struct Report {
     name: String,
     seed: u64,
-    results: Results,
+    verdict: Verdict,
+    reason: String,
+    anomalies: Vec<Anomaly>,
+    reproduce: String,
     explanation: Vec<String>,
     folder: PathBuf,
     page: PathBuf,
@@ -32,7 +34,10 @@ impl Report {
         Report {
             name,
             seed,
-            results: released::to_results(&ended.judgement),
+            verdict: ended.judgement.verdict,
+            anomalies: ended.judgement.anomalies().cloned().collect(),
+            reason: ended.judgement.reason,
+            reproduce: ended.judgement.reproduce,
             explanation: ended
                 .judgement
                 .explanations
@@ -49,26 +54,17 @@ impl Report {
 
     /// The verdict. Unknown is never success.
     pub fn verdict(&self) -> Verdict {
-        self.results.verdict
+        self.verdict
     }
 
     /// The reason for the verdict, as a sentence.
     pub fn reason(&self) -> &str {
-        &self.results.reason
+        &self.reason
     }
 
-    /// The names of the anomalies found, each once.
-    pub fn anomalies(&self) -> Vec<&str> {
-        let found = self.results.findings.iter().flat_map(|finding| &finding.anomalies);
-        let mut names: Vec<&str> = found.map(|anomaly| &*anomaly.name).collect();
-        names.sort();
-        names.dedup();
-        names
-    }
-
-    /// Everything the checkers found and counted.
-    pub fn results(&self) -> &Results {
-        &self.results
+    /// The anomalies that were found, with their evidence.
+    pub fn anomalies(&self) -> &[Anomaly] {
+        &self.anomalies
     }
 
     /// The seed of every random choice.
@@ -103,7 +99,9 @@ impl Report {
     /// Panics unless this anomaly was found, as with a planted bug.
     #[track_caller]
     pub fn assert_finds(&self, anomaly: &str) -> &Report {
-        let found = self.anomalies();
+        let mut found: Vec<&str> = self.anomalies.iter().map(|it| &*it.name).collect();
+        found.sort_unstable();
+        found.dedup();
         let known = if found.is_empty() { "nothing".to_owned() } else { found.join(", ") };
         assert!(
             self.verdict() == Verdict::Invalid && found.contains(&anomaly),
@@ -122,7 +120,7 @@ impl Report {
             self.reason(),
             self.explanation.iter().flat_map(|line| [line, "\n"]).collect::<String>(),
             self.page.display(),
-            self.results.reproduce
+            self.reproduce
         )
     }
 }

@@ -3,18 +3,18 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use danso::vocab::figure::{Edge, Figure, Graph, Order, OrderStep, Vertex};
-use danso::vocab::history::Counts;
-use danso::vocab::results::FaultReport;
-use danso::vocab::{
-    Anomaly, FaultId, Finding, IsolationLevel, IsolationLevels, LevelStatus, NodeId, OpId, Results,
-    Time, Verdict, codec,
-};
-use danso_record::anomaly::NodeFailure;
+use danso_record::Judgement;
 use danso_record::explanation::Explanation;
-use danso_record::judgement::Doubt;
-use danso_record::{Judgement, released};
-use danso_vocab::stored::FieldRow;
+use danso_record::judgement::{Doubt, Expectation};
+use danso_vocab::anomaly::NodeFailure;
+use danso_vocab::evidence::{CallRow, FieldRow, Mark, RowKind, RowResult, SagaRow, Source};
+use danso_vocab::figure::{Edge, Figure, Graph, Order, OrderStep, Vertex};
+use danso_vocab::history::Counts;
+use danso_vocab::results::{FaultReport, FaultStatus};
+use danso_vocab::{
+    Anomaly, Evidence, FaultId, Finding, IsolationLevel, IsolationLevels, LevelStatus, NodeId,
+    OpId, Time, Verdict, codec,
+};
 use serde_json::Value;
 
 use crate::harness::{Ran, danso, latest, project, results, shell, turn};
@@ -85,6 +85,7 @@ fn results_table() -> Vec<(String, String)> {
         "results.json",
         &[
             ("checkers[].anomalies[].figure", "Figures"),
+            ("checkers[].anomalies[].evidence[]", "Evidence"),
             ("faults[]", "Injections"),
             ("explanations[]", "Explanations"),
         ],
@@ -141,13 +142,37 @@ fn the_page_has_exactly_the_fields_of_results() {
         vertices: vec![Vertex { words: text(), place: Some(text()), op: Some(OpId(1)) }],
         edges: vec![Edge { from: 0, to: 0, kind: "ww".into(), words: text(), guilty: true }],
     };
+    let field = FieldRow {
+        field: text(),
+        values: [text(), text(), text()],
+        alone: Some(["A alone".to_owned(), text()]),
+    };
+    let mut evidence: Vec<Evidence> = vec![
+        Mark::wrong(OpId(1), "a").into(),
+        SagaRow::new("a", "b", RowResult::Done).into(),
+        CallRow::new(RowKind::Reply, Time(1), "a").into(),
+        field.clone().into(),
+        Evidence::Output(Source::Node, text()),
+    ];
+    let sentences =
+        [Evidence::Fault, Evidence::Loss, Evidence::Reasoning, Evidence::Advice, Evidence::Text];
+    evidence.extend(sentences.map(|kind| kind(text())));
     let anomaly = |figure| Anomaly {
         name: "G0".into(),
         key: Some(1.into()),
         ops: vec![OpId(1)],
         because: text(),
-        explain: vec![text()],
+        evidence: evidence.clone(),
         figure: Some(figure),
+        subject: Some(text()),
+        is_output_cut: false,
+        pair: Some([text(), text()]),
+        failure: Some(NodeFailure {
+            node: NodeId(1),
+            time: Time(1),
+            point: Some(text()),
+            fatal_line: Some(text()),
+        }),
     };
     let anomalies = [Figure::Orders(vec![order]), Figure::Graph(graph)].map(anomaly);
     let level = IsolationLevel {
@@ -156,7 +181,7 @@ fn the_page_has_exactly_the_fields_of_results() {
         status: LevelStatus::RuledOut { anomaly: "G0".into() },
     };
     let levels = IsolationLevels { required: vec!["serializable".into()], levels: vec![level] };
-    let results = Results {
+    let results = Judgement {
         verdict: Verdict::Invalid,
         reason: text(),
         seed: Some(7),
@@ -169,41 +194,37 @@ fn the_page_has_exactly_the_fields_of_results() {
             nodes: vec![NodeId(1)],
             start: Some(Time(1)),
             stop: None,
-            bit: true,
+            status: FaultStatus::Applied,
             effect: FaultReport::NOT_OBSERVED.to_owned(),
         }],
         counts: [(text(), Counts { ok: 1, fail: 2, info: 3 })].into(),
         environment: [(text(), text())].into(),
         interrupted: Some(text()),
+        time_zero: Some(text()),
+        warnings: vec![text()],
+        test_file: Some(text()),
+        traffic_lead: Some(1),
+        ..Judgement::default()
     };
     let explanation = Explanation {
         steps: vec![Default::default()],
         pair: Some([text(), text()]),
-        fields: vec![FieldRow {
-            field: text(),
-            values: [text(), text(), text()],
-            alone: Some(["A alone".to_owned(), text()]),
-        }],
+        fields: vec![field],
         ..Explanation::default()
     };
     let mut judgement = Judgement {
         explanations: vec![explanation],
         doubts: vec![Doubt::undecided("why")],
-        is_partial: false,
-        ..released::from_results(results)
+        ..results
     };
-    for anomaly in judgement.anomalies_mut() {
-        anomaly.subject = Some(text());
-        anomaly.pair = Some([text(), text()]);
-        anomaly.failure = Some(NodeFailure {
-            node: NodeId(1),
-            time: Time(1),
-            point: Some(text()),
-            fatal_line: Some(text()),
-        });
+    for (expectation, absent) in
+        [(Expectation::Met(text()), "not_met"), (Expectation::NotMet(text()), "met")]
+    {
+        judgement.expectation = Some(expectation);
+        let document = serde_json::from_slice(&danso_record::results::write(&judgement)).unwrap();
+        let absent = format!("judgement.expectation.{absent}");
+        assert_eq!(documented(&document, &results_table()), [absent]);
     }
-    let document = serde_json::from_slice(&released::write(&judgement)).unwrap();
-    assert_eq!(documented(&document, &results_table()), NO_FIELDS);
 }
 
 #[test]

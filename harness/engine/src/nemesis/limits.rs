@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use danso_sandbox::process::{LimitedResource, LoweredLimit, Reach, open_files};
-use danso_vocab::stored::FaultStatus;
+use danso_vocab::results::FaultStatus;
 use danso_vocab::{NodeId, Value};
 
 use super::active::{Active, Effect, Inject, inject, none_failed};

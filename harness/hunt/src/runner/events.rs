@@ -94,7 +94,8 @@ impl HuntState<'_> {
 
     fn show_warnings(&mut self, number: u32, run: &HuntRun) {
         let judgement = run.ended.judgement.as_ref();
-        if let Some(warnings) = judgement.and_then(|judgement| judgement.facts().warnings)
+        if let Some(warnings) =
+            judgement.filter(|it| !it.warnings.is_empty()).map(|it| it.warnings.join("; "))
             && self.warnings.len() < MAX_WARNINGS
             && self.warnings.insert(template(&warnings))
         {

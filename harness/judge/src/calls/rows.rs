@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use danso_record::evidence::{CLIENTS, STATUS};
 use danso_record::{Record, fault_kind, inert, serving_node, suspects};
-use danso_vocab::codec::call_row::{CallRow, RowKind};
+use danso_vocab::evidence::{CallRow, RowKind};
 use danso_vocab::point::LoggedCall;
 use danso_vocab::{NodeId, Op, Status, Time};
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use danso_record::notes::Phase;
 use danso_record::{Anomaly, Record};
 use danso_vocab::Time;
-use danso_vocab::codec::saga_row::RowResult;
+use danso_vocab::evidence::RowResult;
 use danso_vocab::point::LoggedCall;
 
 use super::index::Index;

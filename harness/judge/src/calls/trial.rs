@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_record::Record;
-use danso_vocab::codec::call_row::{CallRow, RowKind};
+use danso_vocab::evidence::{CallRow, RowKind};
 use danso_vocab::point::LoggedCall;
 use danso_vocab::point::sql::{tables_read, tables_written};
 use danso_vocab::scenario::HeldCall;

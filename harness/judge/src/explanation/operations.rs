@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_record::{Anomaly, Evidence, inert};
-use danso_vocab::codec::mark::{Mark, MarkKind};
+use danso_vocab::evidence::Mark;
 use danso_vocab::{History, Op, OpId, Status, Value};
 
 /// The characters of a value, and the elements of a long list that are shown.
@@ -24,13 +24,10 @@ impl LostAppend {
     /// An anomaly that contains this loss, reduced to the append and the read.
     pub(super) fn reduce(&self, anomaly: &Anomaly) -> Anomaly {
         let LostAppend { append, read, key, value, .. } = self;
-        let marks = [
-            MarkKind::Wrong.line(*read, format!("lacks {value}")),
-            MarkKind::Related.line(*append, ""),
-        ];
+        let marks = [Mark::wrong(*read, format!("lacks {value}")), Mark::related(*append, "")];
         let mut evidence = anomaly.evidence.clone();
         evidence.retain(|it| !matches!(it, Evidence::Mark(_)));
-        evidence.extend(marks.iter().filter_map(|line| Mark::from_line(line)).map(Evidence::Mark));
+        evidence.extend(marks.map(Evidence::Mark));
         Anomaly {
             key: Some(key.clone()),
             ops: vec![*read, *append],

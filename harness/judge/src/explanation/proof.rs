@@ -8,7 +8,7 @@ mod saga;
 
 use std::collections::BTreeSet;
 
-use danso_record::anomaly::{CHECK_VIOLATED, OPEN_SAGA};
+use danso_record::anomaly::{CHECK_VIOLATED, OPEN_SAGA, is_final_outage};
 use danso_record::evidence::MAX_SAGA_REMARKS;
 use danso_record::explanation::ExplanationStep;
 use danso_record::suspects::{self, Occurrence};
@@ -58,7 +58,7 @@ impl Proof {
         let rows = anomaly.saga_rows();
         if rows.is_empty() {
             proof.add_operations(record, anomaly, &ops);
-            if is_check || anomaly.is_final_outage() || ops.is_empty() {
+            if is_check || is_final_outage(anomaly) || ops.is_empty() {
                 proof.add_end(record, anomaly, &ops);
             }
         } else {

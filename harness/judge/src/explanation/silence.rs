@@ -67,7 +67,7 @@ impl SilentNode {
             .find(|op| op.reason().is_some_and(is_timeout) && op.res_time() > answered)?;
         let ops: Vec<_> = std::iter::once(unanswered).chain(answer).collect();
         let mut proof = Proof::default();
-        proof.add_operations(record, &Anomaly::new(NO_RECOVERY, String::new(), vec![]), &ops);
+        proof.add_operations(record, &Anomaly::new(NO_RECOVERY, ""), &ops);
         for step in &mut proof.steps {
             step.right = !step.wrong;
             step.label = if step.wrong { "no answer" } else { "its last answer" }.to_owned();

@@ -1,8 +1,8 @@
 //! Explanations of checked histories agree with them, and name the faults between two observations.
 
+use danso_record::Record;
 use danso_record::explanation::{Explanation, StepKind};
 use danso_record::notes::{Healed, RunNote};
-use danso_record::{Record, released};
 use danso_vocab::{
     Call, Event, FaultId, History, Limits, NodeId, Note, OpId, Outcome, Process, Time, Value,
 };
@@ -72,7 +72,7 @@ impl Script {
             .checker(&Default::default())
             .unwrap()
             .into_checker();
-        let findings = released::from_findings(vec![checker.check(&history, &Limits::default())]);
+        let findings = vec![checker.check(&history, &Limits::default())];
         let judgement = crate::judge(&history, None, &[], findings, None);
         let explanations = super::explain(&Record::new("", None, &history, &judgement));
         (history, explanations)

@@ -1,8 +1,9 @@
 //! The explanation of an anomaly in a trial: its operations A and B, and their interleaved calls.
 
+use danso_record::anomaly::field_rows;
 use danso_record::explanation::{Explanation, ExplanationStep, StepKind};
 use danso_record::{Anomaly, Record, inert};
-use danso_vocab::codec::call_row::RowKind;
+use danso_vocab::evidence::RowKind;
 use danso_vocab::scenario::Scenario;
 use danso_vocab::{Op, Time, Value};
 
@@ -48,7 +49,7 @@ pub(super) fn rewrite(
         op: Some(op.id().0),
         ..ExplanationStep::default()
     };
-    explanation.fields = anomaly.field_rows();
+    explanation.fields = field_rows(anomaly);
     // The table shows what the reads returned.
     explanation.steps.retain(|it| {
         explanation.fields.is_empty()

@@ -2,6 +2,7 @@
 
 use danso_record::Timeline;
 use danso_record::fault::{expects_failover, is_action};
+use danso_vocab::results::FaultStatus;
 use danso_vocab::{NodeId, Nodes, Plan, Time};
 
 use crate::status::JudgedFault;
@@ -29,7 +30,9 @@ pub(super) fn require(timeline: &Timeline<'_>, plan: &Plan, reports: &mut [Judge
         let selected =
             if injection.fault.nodes == Nodes::Primaries { &report.nodes[..] } else { &[] };
         let successor = successor(&leaders[..known], start, selected);
-        report.bit = successor.is_ok();
+        if successor.is_err() {
+            report.status = FaultStatus::NoEffect;
+        }
         report.effect += &match successor {
             Ok((time, node)) => format!("; {node} was the leader at {time}"),
             Err(why) => format!("; the test expects a failover, but {why}"),

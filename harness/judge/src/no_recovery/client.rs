@@ -31,7 +31,7 @@ pub(super) fn failure(case: Case<'_>, rules: Rules) -> Result<Option<Failure>, D
     ));
     let ops = Vec::from_iter(failed.map(Op::id));
     Ok(Some(Failure {
-        anomaly: Anomaly { ops, ..Anomaly::new(NO_RECOVERY, because, vec![legend]) },
+        anomaly: Anomaly { ops, ..Anomaly::new(NO_RECOVERY, because).with(legend) },
         doubt: (!client.is_outage).then_some(MAY_BE_REFUSAL),
     }))
 }

@@ -4,7 +4,7 @@
 use danso_record::anomaly::NO_RECOVERY;
 use danso_record::notes::recovery::{Attempts, Kind, QuietPeriod};
 use danso_record::{Anomaly, Evidence, Finding};
-use danso_vocab::codec::mark::{Mark, MarkKind};
+use danso_vocab::evidence::Mark;
 use danso_vocab::stored::Rules;
 use danso_vocab::{Op, Time, Value, Verdict};
 
@@ -88,20 +88,20 @@ fn of_operation(
     late.retain(|op| op.inv_time() >= deadline);
     late.truncate(MAX_NODES);
 
-    let mut evidence = Vec::new();
-    evidence.extend(last_ok.and_then(|op| mark(MarkKind::Right, op, "")));
-    evidence.extend(first.and_then(|op| mark(MarkKind::Related, op, "the first error")));
-    evidence.extend(late.iter().filter_map(|op| mark(MarkKind::Wrong, *op, "after the deadline")));
+    let mut evidence = Vec::<Evidence>::new();
+    evidence.extend(last_ok.map(|op| Mark::right(op.id(), "").into()));
+    evidence.extend(first.map(|op| Mark::related(op.id(), "the first error").into()));
+    evidence.extend(late.iter().map(|op| Mark::wrong(op.id(), "after the deadline").into()));
     evidence.extend(repair(Errors { until: None, ..errors }, until, later).map(Evidence::Text));
     let ops = late.into_iter().chain(first).chain(last_ok).map(Op::id).collect();
     Failure {
-        anomaly: Anomaly { ops, key: key.cloned(), ..Anomaly::new(NO_RECOVERY, because, evidence) },
+        anomaly: Anomaly {
+            ops,
+            key: key.cloned(),
+            ..Anomaly::new(NO_RECOVERY, because).with_all(evidence)
+        },
         doubt: errors.doubt(earlier, attempts),
     }
-}
-
-fn mark(kind: MarkKind, op: Op<'_>, label: &str) -> Option<Evidence> {
-    Mark::from_line(&kind.line(op.id(), label)).map(Evidence::Mark)
 }
 
 /// When the operation next succeeded after `time`, in words.

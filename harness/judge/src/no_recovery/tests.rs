@@ -1,5 +1,6 @@
 use std::time::Duration;
 
+use danso_record::anomaly::is_final_outage;
 use danso_record::notes::recovery::QuietPeriod;
 use danso_record::{Judgement, stat};
 use danso_vocab::event::note;
@@ -99,7 +100,7 @@ fn a_missed_deadline_counts_although_a_later_fault_repairs_the_system() {
     assert!(judgement.reason.contains("no write had succeeded since F0 (kill)"));
     assert!(judgement.findings.iter().all(|it| !it.stats.contains_key(stat::RECOVERY_MS)));
     let anomaly = judgement.anomalies().next().unwrap();
-    assert_eq!((anomaly.marks().count(), anomaly.is_final_outage()), (3, false));
+    assert_eq!((anomaly.marks().count(), is_final_outage(anomaly)), (3, false));
     assert!(anomaly.prose().any(|line| line.to_string().ends_with("only after F1 (kill).")));
 }
 

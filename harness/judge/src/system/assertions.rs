@@ -57,7 +57,7 @@ fn anomalies(history: &History) -> Result<Vec<Anomaly>, DamagedNote> {
             let what = if kind == "unreachable" { "was reached" } else { "was false" };
             let because = format!("the assertion `{message}` ({kind}) {what} on {place}");
             let source = location.map(|location| Evidence::Text(format!("source: {location}")));
-            let anomaly = Anomaly::new(ASSERTION_VIOLATED, because, Vec::from_iter(source));
+            let anomaly = Anomaly::new(ASSERTION_VIOLATED, because).with_all(source);
             anomalies.push(Anomaly { subject: Some(message), ..anomaly });
             anomalies.len() - 1
         });

@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use danso_record::anomaly::CHECK_VIOLATED;
-use danso_record::evidence::Source;
 use danso_record::notes::inspection::CheckResult;
 use danso_record::notes::late::{AGREEING_ROUNDS, Ending, Wait};
 use danso_record::notes::{DamagedNote, Recorded};
 use danso_record::planned::{check_name, check_repeats};
 use danso_record::{Anomaly, Evidence};
+use danso_vocab::evidence::Source;
 use danso_vocab::words::seconds;
 use danso_vocab::{History, Value};
 
@@ -75,7 +75,7 @@ pub(super) fn judge(
                     key,
                     subject: Some(name),
                     is_output_cut: result.lacks_output(),
-                    ..Anomaly::new(CHECK_VIOLATED, because, evidence)
+                    ..Anomaly::new(CHECK_VIOLATED, because).with_all(evidence)
                 });
             }
         }

@@ -34,7 +34,7 @@ pub(super) fn judge(history: &History, patterns: &[String]) -> Result<Examined, 
         let evidence = excerpt.chain(after.iter().map(context)).map(Evidence::Text).collect();
         Some(Anomaly {
             subject: Some(pattern.to_owned()),
-            ..Anomaly::new(LOG_MATCHED, because, evidence)
+            ..Anomaly::new(LOG_MATCHED, because).with_all(evidence)
         })
     };
     let anomalies: Vec<_> = excerpts.iter().filter_map(anomaly).collect();

@@ -1,10 +1,10 @@
+use danso_record::Judgement;
+use danso_record::notes::Recorded;
 use danso_record::notes::inspection::{
     AssertionViolated, AssertionsRead, CheckResult, LogExcerpt, LogsSearched,
 };
-use danso_record::notes::{Exit, NodeNote, Recorded};
-use danso_record::{Evidence, Judgement, released};
 use danso_vocab::stored::InspectionRequest;
-use danso_vocab::{Event, History, NodeId, Note, Plan, Time, Value, Verdict};
+use danso_vocab::{Event, NodeId, Note, Plan, Value, Verdict};
 
 use super::super::tests::{good, judged, plan};
 
@@ -82,23 +82,4 @@ fn assertions_that_were_not_seen_are_not_success() {
     let invalid = judgement(&request, [1, 2].map(|n| violated.note().nodes([NodeId(n)])).into());
     assert_verdict(&invalid, Verdict::Invalid, "was false on n1");
     assert_eq!(invalid.1, ["`m` is sorted"]);
-}
-
-#[test]
-fn the_results_of_an_earlier_release_get_their_subjects_and_failures_from_the_history() {
-    let table = Value::from_entries([("name", "a".into()), ("run", "x".into())]);
-    let plan = plan_with(&InspectionRequest { checks: vec![table], ..Default::default() });
-    let output = vec!["row".to_owned(); CheckResult::MAX_OUTPUT_LINES + 1];
-    let check = CheckResult { holds: Some(false), output, ..Default::default() };
-    let crash = NodeNote::Crashed(Exit { stderr: "bad checksum", ..Exit::default() });
-    let mut events = good();
-    events.extend([check.note(), crash.note().nodes([NodeId(2)])].map(Event::Note));
-    let history = History::from_events((1..).map(Time).zip(events.clone())).unwrap();
-    let mut whole = judged(events, &plan);
-    whole.anomalies_mut().last().unwrap().evidence.push(Evidence::Text("a remark".to_owned()));
-    assert!(whole.anomalies().next().unwrap().is_output_cut);
-    let mut stored = released::from_results(released::to_results(&whole));
-    assert_ne!(stored.findings, whole.findings);
-    crate::complete(&history, &plan, &mut stored);
-    assert_eq!(stored.findings, whole.findings);
 }

@@ -4,8 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt::Display;
 
 use danso_checkers::linearizable::{ANY_VALUE, difference};
-use danso_vocab::codec::remark::RemarkKind;
-use danso_vocab::{Anomaly, Finding, History, Op, Status, Value, Verdict};
+use danso_vocab::{Anomaly, Evidence, Finding, History, Op, Status, Value, Verdict};
 
 use crate::decide::NAME;
 use crate::solver::Closest;
@@ -50,8 +49,7 @@ pub(super) fn anomaly(op: Op<'_>, closest: Option<&Closest<'_>>) -> Anomaly {
         key: op.key().map(|key| key.into_owned()),
         ops: vec![op.id()],
         because: format!("{did}, which the model does not allow"),
-        explain: Vec::new(),
-        figure: None,
+        ..Anomaly::default()
     };
     let Some(Closest { before, assumed, expected, state }) = closest else { return anomaly };
     let mut invented: BTreeSet<&Value> = assumed.iter().flat_map(atoms).collect();
@@ -81,17 +79,17 @@ pub(super) fn anomaly(op: Op<'_>, closest: Option<&Closest<'_>>) -> Anomaly {
         }
     }
     let state = format!("the closest order leaves the state {}", brief(state));
-    anomaly.explain.extend(RemarkKind::Fact.lines([state]));
+    anomaly.evidence.push(Evidence::Text(state));
     let assumed: Vec<String> =
         before.iter().filter(|it| !it.is_ok()).map(|it| named(*it)).collect();
     if !assumed.is_empty() {
         let assumption = format!("it assumes that {} took effect", listed(&assumed, ", "));
-        anomaly.explain.extend(RemarkKind::Reasoning.lines([assumption]));
+        anomaly.evidence.push(Evidence::Reasoning(assumption));
     }
     if !invented.is_empty() {
         let values = listed(&Vec::from_iter(invented.iter().map(brief)), ", ");
         let choice = format!("danso chose {values} for what no client received");
-        anomaly.explain.extend(RemarkKind::Fact.lines([choice]));
+        anomaly.evidence.push(Evidence::Text(choice));
     }
     anomaly
 }

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use danso_vocab::event::note::TOOK;
 use danso_vocab::point::Message;
+use danso_vocab::results::FaultReport;
 use danso_vocab::{NodeId, Value};
 
 use super::text;
@@ -169,6 +170,11 @@ pub struct Healed<'a> {
 }
 
 impl<'a> Healed<'a> {
+    /// Whether its effect is assumed because it cannot be observed. The note marks that by a prefix.
+    pub fn is_only_applied(self) -> bool {
+        self.took_effect && self.effect.starts_with(FaultReport::NOT_OBSERVED)
+    }
+
     pub(super) fn from_value(value: &'a Value) -> Healed<'a> {
         Healed {
             took_effect: value.get("bit") == Some(&Value::Bool(true)),

@@ -4,6 +4,7 @@ use std::io::ErrorKind;
 
 use danso_engine::record::run_dir::RunDir;
 use danso_judge::calls;
+use danso_record::anomaly::is_final_outage;
 use danso_record::{Anomaly, Evidence, Judgement};
 use danso_vocab::point::LoggedCall;
 use danso_vocab::{Verdict, codec};
@@ -38,7 +39,7 @@ pub(super) fn add_diagrams(loaded: &Loaded, judgement: &mut Judgement) {
     let waits = log.as_ref().map(|log| calls::waiting(&record, log)).unwrap_or_default();
     for (anomaly, rows) in judgement.anomalies_mut().zip(diagrams) {
         anomaly.evidence.extend(rows);
-        if anomaly.is_final_outage() {
+        if is_final_outage(anomaly) {
             anomaly.evidence.splice(..0, waits.iter().cloned().map(Evidence::Text));
         }
     }

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use danso_checkers::find;
-use danso_record::{Judgement, released};
+use danso_record::Judgement;
 use danso_vocab::certificate::{Certifier, Fingerprint, TxnCertificate};
 use danso_vocab::{Certificate, Checker, Finding, History, Limits, Value, Verdict, codec};
 
@@ -102,7 +102,7 @@ pub fn write(
     let (selected, finding) = (selected.clone(), found.cloned());
     let prove = move |limits: &Limits| {
         let checker = selected.checker().map_err(|error| error.to_string())?;
-        prove(&*checker, &selected, &history, finding.map(released::to_finding).as_ref(), limits)
+        prove(&*checker, &selected, &history, finding.as_ref(), limits)
     };
     let (verdict, bytes) = match within(budget, |limits| limits::enforce(limits, prove)) {
         Ok(proved) => proved,

@@ -13,7 +13,7 @@ use std::path::{Path, PathBuf};
 use danso_engine::record::run_dir::RunDir;
 use danso_import::history::{self, Disorder, Format, Options, ReadOptions, Tail};
 use danso_record::judgement::{Cause, Doubt};
-use danso_record::{Finding, Judgement, released};
+use danso_record::{Finding, Judgement};
 use danso_vocab::codec::{self, ReadError};
 use danso_vocab::stored::is_failed_comparison;
 use danso_vocab::{History, Plan, Stop, Verdict};
@@ -194,7 +194,7 @@ fn read_run(path: &Path, stop: &Stop) -> anyhow::Result<Loaded> {
         ));
     }
     if let (Some(plan), Some(judgement)) = (&run.plan, &mut run.judgement) {
-        danso_judge::complete(&loaded.history, plan, judgement);
+        danso_migrate::complete(&loaded.history, plan, judgement);
     }
     // There is no disorder: only the recorder writes and timestamps events.
     Ok(Loaded { history: loaded.history, notices, ..run })
@@ -213,7 +213,7 @@ fn without_history(path: &Path) -> anyhow::Result<Loaded> {
     let plan = read_plan(&run_dir)?;
     let judgement = match std::fs::read(run_dir.results()) {
         Ok(bytes) => Some(
-            released::read(&bytes)
+            danso_migrate::results(&bytes)
                 .map_err(|error| usage(error.in_file(&run_dir.results().display())))?,
         ),
         Err(_) => None,

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context;
 use danso_engine::record::progress::Interrupt;
-use danso_record::{Judgement, released};
+use danso_record::Judgement;
 use danso_vocab::{Plan, codec};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
@@ -161,7 +161,7 @@ fn ended(
     let folder = out.join("latest").canonicalize().ok();
     let judgement = folder.as_ref().and_then(|folder| {
         let bytes = std::fs::read(folder.join("results.json")).ok()?;
-        released::read(&bytes).ok()
+        danso_migrate::results(&bytes).ok()
     });
     let output = std::fs::read(printed).unwrap_or_default();
     let output = String::from_utf8_lossy(&output).trim_end().to_owned();

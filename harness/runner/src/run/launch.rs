@@ -14,12 +14,12 @@ use danso_engine::target::capabilities::{Capabilities, Need};
 use danso_engine::{RunError, RunStats, Setup};
 use danso_judge::system::{NOTHING_CHECKS, judges_results};
 use danso_programs::model_program::ModelProgram;
-use danso_record::{Judgement, Timeline, released};
+use danso_record::{Judgement, Timeline};
 use danso_sandbox::clock::skipping;
 use danso_sandbox::network::{
     Ability, Backend, Ip, Network, Prepared, Shortfall, Spec as NetworkSpec,
 };
-use danso_vocab::stored::{IdleTime, Observation, RunFacts};
+use danso_vocab::stored::{IdleTime, Observation};
 use danso_vocab::{History, NodeId, Plan, Value, codec, warning};
 use danso_workloads::custom;
 
@@ -170,6 +170,10 @@ impl Launch<'_> {
         loaded.notices.iter().for_each(|notice| self.observer.message(&format!("note: {notice}")));
         judgement.environment =
             environment(&about, (!elsewhere).then_some(&*network_handle), facts.as_ref());
+        if !elsewhere && let (Some(opened), Some(facts)) = (network_handle.opened(), &facts) {
+            let lead = facts.base.saturating_duration_since(opened);
+            judgement.traffic_lead = Some(lead.as_nanos() as u64);
+        }
         if let Some(found) = opening(&loaded.history) {
             self.observer.message(&format!("system: {found}"));
             judgement.environment.insert("system before the load".to_owned(), found);
@@ -187,14 +191,11 @@ impl Launch<'_> {
             }
         }
         warnings.extend(warning::all(&loaded.history));
-        let recorded = RunFacts {
-            test_file: self.test_file.take(),
-            time_zero: facts.as_ref().map(|facts| format!("{:.6}", now() - facts.base.elapsed())),
-            warnings: (!warnings.is_empty()).then(|| warnings.join("; ")),
-            expectation: danso_judge::expectation::outcome_of_run(self.plan, &judgement),
-            ..RunFacts::default()
-        };
-        recorded.store(&mut judgement.environment);
+        judgement.warnings = warnings;
+        judgement.test_file = self.test_file.take();
+        judgement.time_zero =
+            facts.as_ref().map(|facts| format!("{:.6}", now() - facts.base.elapsed()));
+        judgement.expectation = danso_judge::expectation::outcome_of_run(self.plan, &judgement);
         judgement.reproduce.clone_from(&self.reproduce);
         record::explain(&loaded, &mut judgement);
         danso_judge::align_reason(&mut judgement);
@@ -358,7 +359,7 @@ pub fn conclude(
 
 /// Stores results, report and junit.xml; each completely or not at all.
 fn store(run_dir: &RunDir, loaded: &Loaded, judgement: &Judgement) -> anyhow::Result<()> {
-    let stored = write_whole(&run_dir.results(), &released::write(judgement));
+    let stored = write_whole(&run_dir.results(), &danso_record::results::write(judgement));
     let html = record::html(loaded, judgement);
     let stored = stored.and(write_whole(&run_dir.report(), html.as_bytes()));
     let Some(plan) = &loaded.plan else { return stored };
@@ -384,7 +385,7 @@ fn environment(
     let mut environment = record::machine();
     environment.insert("network".to_owned(), network.to_owned());
     if let Some(network_handle) = network_handle {
-        links(&mut environment, network_handle, facts);
+        links(&mut environment, network_handle);
     }
     if let Some(facts) = facts {
         let seconds = |d: Duration| format!("{:.3} s", d.as_secs_f64());
@@ -403,11 +404,7 @@ fn environment(
 }
 
 /// What is to be known about the links of danso's own network.
-fn links(
-    environment: &mut BTreeMap<String, String>,
-    network_handle: &dyn Network,
-    facts: Option<&RunStats>,
-) {
+fn links(environment: &mut BTreeMap<String, String>, network_handle: &dyn Network) {
     let backend = network_handle.backend();
     for (name, can) in [("links can have", true), ("links cannot have", false)] {
         let abilities = Ability::ALL.into_iter().filter(|a| backend.can(*a) == can);
@@ -417,10 +414,6 @@ fn links(
     let shortfall = network_handle.shortfall();
     if shortfall != Shortfall::default() {
         environment.insert("not carried".to_owned(), shortfall.to_string());
-    }
-    if let (Some(opened), Some(facts)) = (network_handle.opened(), facts) {
-        let lead = facts.base.saturating_duration_since(opened).as_nanos() as u64;
-        RunFacts { traffic_lead: Some(lead), ..RunFacts::default() }.store(environment);
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use danso_record::{Judgement, released};
+use danso_record::Judgement;
 use danso_vocab::{Plan, codec};
 
 use crate::check::load;
@@ -29,12 +29,12 @@ pub fn read(run: &Path) -> anyhow::Result<(Plan, Option<Judgement>)> {
     }
     let bytes = read(&file, "make it readable, or remove it")?;
     let judgement =
-        released::read(&bytes).map_err(|error| usage(error.in_file(&file.display())))?;
+        danso_migrate::results(&bytes).map_err(|error| usage(error.in_file(&file.display())))?;
     Ok((plan, Some(judgement)))
 }
 
 /// The plan and the judgement of a run that has ended. Only that of an earlier release needs its history;
-/// without a readable one, it stays partial.
+/// without a readable one, it stays incomplete.
 ///
 /// # Errors
 /// If one of them cannot be read.
@@ -45,10 +45,10 @@ pub fn judged(run: &Path) -> anyhow::Result<(Plan, Judgement)> {
             run.display()
         )));
     };
-    if judgement.is_partial
+    if danso_migrate::is_incomplete(&judgement)
         && let Ok(loaded) = load::load_run(run)
     {
-        danso_judge::complete(&loaded.history, &plan, &mut judgement);
+        danso_migrate::complete(&loaded.history, &plan, &mut judgement);
     }
     Ok((plan, judgement))
 }

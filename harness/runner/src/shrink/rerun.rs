@@ -98,7 +98,7 @@ pub fn shrink(
     let wanted = wanted_anomalies(run, &judgement, options)?;
     stored::ensure_runnable(&original, run)?;
     observer.message(&headline(&original));
-    let base = options.base.clone().or(judgement.facts().test_file.map(PathBuf::from));
+    let base = options.base.clone().or(judgement.test_file.as_ref().map(PathBuf::from));
     let base = base.as_deref();
     if pairs::list(&original).is_some() {
         write_pairs(run, &original, &wanted, base, &options.test, observer)?;
@@ -203,7 +203,7 @@ fn prepare_reruns(
     let loaded = load::load_run(run).ok();
     // The run of an earlier release has no candidates.
     if let Some(loaded) = &loaded {
-        danso_judge::complete(&loaded.history, original, judgement);
+        danso_migrate::complete(&loaded.history, original, judgement);
         record::explain(loaded, judgement);
     }
     let history = loaded.map(|loaded| loaded.history).unwrap_or_default();

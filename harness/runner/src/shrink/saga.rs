@@ -1,7 +1,6 @@
 //! The smallest saga that shows an anomaly, as a separate file.
 
 use danso_checkers::saga::TableChecker;
-use danso_record::released;
 use danso_vocab::codec::json;
 use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Value};
 
@@ -21,8 +20,7 @@ pub struct ShrunkSaga {
 pub fn small(history: &History, checker: &TableChecker, whole: &Finding) -> Option<ShrunkSaga> {
     let rank = |it: &Anomaly| whole.anomalies.iter().position(|first| first.name == it.name);
     let mut anomalies: Vec<&Anomaly> = whole.anomalies.iter().collect();
-    anomalies
-        .sort_by_cached_key(|it| (rank(it), released::from_anomaly((*it).clone()).evidence.len()));
+    anomalies.sort_by_key(|it| (rank(it), it.evidence.len()));
     anomalies.into_iter().find_map(|wanted| {
         let lines = checker.excerpt(history, wanted.key.as_ref().and_then(Value::str)?)?;
         let file = lines.iter().map(|line| json::to_string(line) + "\n").collect();

@@ -100,13 +100,13 @@ impl Sought {
 #[cfg(test)]
 pub(super) mod tests {
     use danso_record::Finding;
-    use danso_record::evidence::Source;
     use danso_record::explanation::Explanation;
+    use danso_vocab::evidence::Source;
 
     use super::*;
 
     pub(in crate::shrink) fn anomaly(name: &'static str, output: &[&str]) -> Anomaly {
-        Anomaly::new(name, format!("there is a {name}"), Source::Node.lines(output))
+        Anomaly::new(name, format!("there is a {name}")).with_all(Source::Node.lines(output))
     }
 
     pub(in crate::shrink) fn judgement(checker: &'static str, all: &[&Anomaly]) -> Judgement {

@@ -16,10 +16,6 @@ use super::number;
 use crate::Value;
 use parse::Parser;
 
-// The former names, for programs written for the first release.
-#[doc(hidden)]
-pub use self::{AsJson as Out, FromJson as In};
-
 /// A value to be written.
 pub struct AsJson<'a>(pub &'a Value);
 

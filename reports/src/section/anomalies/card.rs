@@ -1,8 +1,9 @@
 //! One anomaly: its explanation if it has one, its figures, and the rest of its evidence.
 
+use danso_record::anomaly::field_rows;
 use danso_record::evidence::MAX_SAGA_REMARKS;
 use danso_record::{Anomaly, AnomalyCount, Evidence, Record, inert, serving_node};
-use danso_vocab::codec::mark::MarkKind;
+use danso_vocab::evidence::MarkKind;
 use danso_vocab::time::human;
 use danso_vocab::{Figure, Op, OpId};
 use maud::{Html, html};
@@ -36,7 +37,7 @@ pub(super) fn render(record: &Record<'_>, found: &NumberedAnomaly<'_>) -> Html {
     let (graph, argument) = if is_graph && !is_of_key { (drawn, None) } else { (None, drawn) };
     let wrong = anomaly.marked(MarkKind::Wrong, record.history).or(ops.first().copied());
     let mut lines: Vec<_> = anomaly.prose().collect();
-    let mut field_rows = anomaly.field_rows();
+    let mut field_rows = field_rows(anomaly);
     if let Some(explanation) = explanation {
         lines.retain(|line| !explanation.notes.iter().any(|note| note == line.to_string().trim()));
         field_rows.retain(|row| !explanation::html::shown_fields(explanation).contains(row));

@@ -10,7 +10,7 @@ use danso_engine::target::platform::{ActiveFault, PlatformFault};
 use danso_record::fault_kind;
 use danso_sandbox::network::{Link, Party};
 use danso_vocab::NodeId;
-use danso_vocab::stored::FaultStatus;
+use danso_vocab::results::FaultStatus;
 use serde_json::Value as Json;
 
 use super::chaos::{self, IO, NETWORK, PodContext, Resource};

@@ -7,9 +7,8 @@ use danso_checkers_common::late::MISSING;
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::marks;
 use danso_checkers_common::objects::{Object, time_phrase};
-use danso_vocab::codec::remark::RemarkKind;
 use danso_vocab::words::{counted_as, joined};
-use danso_vocab::{Anomaly, History, Limits, NodeId, Op, OpId};
+use danso_vocab::{Anomaly, Evidence, History, Limits, NodeId, Op, OpId};
 
 use super::super::elements::{Element, ElementIdx, ElementSet, Elements, loss_marks, shown};
 use super::format_elements;
@@ -318,14 +317,14 @@ impl<'h> FinalReads<'h> {
                 first.id(),
             );
             let ops = reads().chain(adds().take(MAX_SHOWN_ADDS));
-            let mut explain = RemarkKind::Reasoning.lines(also);
-            explain.extend(loss_marks(object, first, self.all[places[0]].read));
-            explain.extend(
+            let mut evidence = Vec::from_iter(also.map(Evidence::Reasoning));
+            evidence.extend(loss_marks(object, first, self.all[places[0]].read));
+            evidence.extend(
                 reads()
                     .skip(1)
                     .map(|read| marks::related(read, format_args!("lacks {}", first.arg()))),
             );
-            Anomaly { explain, ..object.anomaly(ops, because) }
+            Anomaly { evidence, ..object.anomaly(ops, because) }
         });
     }
 
@@ -358,8 +357,8 @@ impl<'h> FinalReads<'h> {
             );
             let reads = places.iter().map(|place| self.all[*place].read).chain([other.read]);
             let add = elements.shown(elements.get(lacks[0]));
-            let explain = add.map(|add| loss_marks(object, add, last.read)).unwrap_or_default();
-            Anomaly { explain, ..object.anomaly(reads, because) }
+            let evidence = add.map(|add| loss_marks(object, add, last.read)).unwrap_or_default();
+            Anomaly { evidence, ..object.anomaly(reads, because) }
         });
     }
 

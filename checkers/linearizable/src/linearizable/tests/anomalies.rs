@@ -1,6 +1,6 @@
 //! One history for each anomaly name, with the expected sentence.
 
-use danso_vocab::{Anomaly, OpId, Time};
+use danso_vocab::{Anomaly, Evidence, OpId, Time};
 
 use super::*;
 
@@ -97,16 +97,15 @@ fn stale_read() {
     let h = stale(vec![(1207, call(4, "read", ())), (1208, ok(4, 2))]);
     says(&h, "stale-read", &[4, 2, 0], STALE);
     assert_eq!(
-        only(&h).explain,
+        only(&h).lines(),
         [
             "#0 wrote 2, and every order puts that before #2",
-            "the lines above are: reasoning",
             "after #0 p0 write k 2 -> ok, #2 p1 write k 3 -> ok the state is 3, where #4 p4 read k -> 2 is impossible",
-            "the lines above are: reasoning",
             "mark: wrong | op: 4 | label: 3 had replaced 2",
             "mark: right | op: 2",
         ]
     );
+    assert!(only(&h).prose().all(|line| matches!(line, Evidence::Reasoning(_))));
 }
 
 #[test]
@@ -115,7 +114,7 @@ fn a_later_stale_read_does_not_name_an_unmarked_write() {
     let fresh = [(20, call(4, "read", ())), (21, ok(4, 3))];
     let write = [(1100, call(5, "write", 9)), (1101, ok(5, ()))];
     let later = [(1207, call(4, "read", ())), (1208, ok(4, 2))];
-    let marks = only(&stale([first, fresh, write, later].concat())).explain.join("\n");
+    let marks = only(&stale([first, fresh, write, later].concat())).lines().join("\n");
     assert!(marks.contains("mark: wrong | op: 4 | label: 3 had replaced 2\n"), "{marks}");
     assert!(marks.ends_with("mark: wrong | op: 10 | label: 3 had replaced 2"), "{marks}");
 }
@@ -124,7 +123,7 @@ fn a_later_stale_read_does_not_name_an_unmarked_write() {
 fn a_label_also_names_the_value_of_the_last_right_write() {
     let write = [(1100, call(5, "write", 9)), (1101, ok(5, ()))];
     let read = [(1207, call(4, "read", ())), (1208, ok(4, 2))];
-    let marks = only(&stale([write, read].concat())).explain.join("\n");
+    let marks = only(&stale([write, read].concat())).lines().join("\n");
     assert!(marks.ends_with("label: 3 and 9 had replaced 2\nmark: right | op: 4"), "{marks}");
 }
 

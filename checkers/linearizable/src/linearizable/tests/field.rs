@@ -1,6 +1,7 @@
 //! Histories from user reports: the verdict was right, the reason was not.
 
 use danso_import::history::{Options, read};
+use danso_vocab::evidence::{Evidence, Mark};
 use danso_vocab::{Anomaly, OpId};
 
 use super::*;
@@ -54,9 +55,7 @@ fn a_write_that_began_later_is_not_a_source() {
     assert_eq!((&*found.name, found.ops), ("thin-air", vec![OpId(0)]));
     assert_eq!(found.because, "p0's read (#0) returned 0, but no operation wrote 0");
     let hint = "if 0 was there before the first operation, check with `--initial 0`";
-    let mark = "mark: wrong | op: 0 | label: no operation wrote 0 before";
-    assert_eq!(
-        found.explain[found.explain.len() - 3..],
-        [hint, "the lines above are: advice", mark]
-    );
+    let mark = Mark::wrong(OpId(0), "no operation wrote 0 before");
+    let last = [Evidence::Advice(hint.to_owned()), mark.into()];
+    assert!(found.evidence.ends_with(&last), "{:?}", found.evidence);
 }

@@ -107,7 +107,7 @@ fn drawn(history: &History) -> (String, Order) {
     let Some(Figure::Orders(orders)) = &anomaly.figure else { panic!("{anomaly:#?}") };
     let refused = history.op(orders[0].refused).unwrap();
     let said = format!("the state is {}, where {refused} is impossible", orders[0].state);
-    assert!(anomaly.explain.iter().any(|line| line.ends_with(&said)), "{said}: {anomaly:#?}");
+    assert!(anomaly.lines().iter().any(|line| line.ends_with(&said)), "{said}: {anomaly:#?}");
     (anomaly.name.to_string(), orders[0].clone())
 }
 

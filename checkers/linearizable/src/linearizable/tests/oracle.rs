@@ -48,7 +48,8 @@ pub(super) fn start<M: Model + Clone + 'static>(
     history: &History,
     anomaly: &Anomaly,
 ) -> (M::State, bool) {
-    let line = anomaly.explain.first();
+    let lines = anomaly.lines();
+    let line = lines.first();
     let Some(named) =
         line.and_then(|it| it.strip_prefix("before the first listed operation, the state can be "))
     else {

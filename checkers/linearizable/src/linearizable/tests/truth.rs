@@ -159,11 +159,11 @@ pub(in crate::linearizable) fn of_anomaly<M: Model>(
     history: &History,
     anomaly: &Anomaly,
 ) -> Result<(), String> {
-    danso_checkers_common::truth::assert_kinds_are_stated(anomaly);
     let of_key = |op: &Op<'_>| op.key().as_deref() == anomaly.key.as_ref();
     let ops: Vec<Op<'_>> = history.ops().filter(of_key).collect();
     let scene = Scene { ops: &ops, initial: &model.describe(&model.init()) };
-    let lines = anomaly.explain.iter().filter_map(|line| {
+    let lines = anomaly.lines();
+    let lines = lines.iter().filter_map(|line| {
         let (_, is_so, parts) =
             LINES.iter().find_map(|(p, is_so)| Some((p, is_so, fill(p, line)?)))?;
         (!is_so(&scene, &parts)).then(|| format!("not true: {line}"))

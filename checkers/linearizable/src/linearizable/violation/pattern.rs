@@ -1,6 +1,7 @@
 //! [`Pattern`]: a known anomaly, with the operations that show it.
 
 use danso_checkers_common::index::Row;
+use danso_vocab::Evidence;
 use danso_vocab::Figure;
 
 /// A known anomaly, found in a history.
@@ -10,7 +11,7 @@ pub(super) struct Pattern {
     pub(super) rows: Vec<Row>,
     /// The sentence; `None` for the general one.
     pub(super) because: Option<String>,
-    pub(super) explain: Vec<String>,
+    pub(super) evidence: Vec<Evidence>,
     /// What is wrong with the result of *x*, in a few words.
     pub(super) label: Option<String>,
     /// What to try if an assumption about the history may be wrong, such as the initial value.
@@ -27,7 +28,7 @@ impl Pattern {
             name,
             rows,
             because,
-            explain: Vec::new(),
+            evidence: Vec::new(),
             label: None,
             hint: None,
             figure: None,

@@ -31,8 +31,7 @@ mod origins;
 use std::collections::BTreeMap;
 
 use danso_checkers_common::index::Row;
-use danso_vocab::codec::remark::RemarkKind;
-use danso_vocab::{Figure, Value};
+use danso_vocab::{Evidence, Figure, Value};
 
 use super::super::object::{Access, Item, Object, ValueIdx};
 use super::super::search::reduce::with_evidence;
@@ -327,7 +326,7 @@ impl<'c, 'h> RegisterCase<'c, 'h> {
         let origin = self.origin_before(later);
         let mut pattern = self.pattern(name, &[&[later.row], more, &origin].concat(), because);
         if self.element.is_none() {
-            pattern.explain.extend(RemarkKind::Reasoning.lines([self.where_from(&origin, later)]));
+            pattern.evidence.push(Evidence::Reasoning(self.where_from(&origin, later)));
         }
         pattern.label =
             match (&self.element, self.object.leaves(later).or(self.object.needs(later))) {

@@ -3,8 +3,7 @@
 use std::borrow::Cow;
 
 use danso_checkers_common::index::Row;
-use danso_vocab::codec::remark::RemarkKind;
-use danso_vocab::{Op, Status, Value};
+use danso_vocab::{Evidence, Op, Status, Value};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::super::object::Item;
@@ -72,7 +71,7 @@ fn with_origins(case: &PatternCase<'_, '_>, mut pattern: Pattern) -> Option<Patt
     if pattern.rows.len() + origins.len() > MAX_CONFIRMED_OPS {
         let others =
             format!("the operations that added the {} elements shown are not listed", shown.len());
-        pattern.explain.extend(RemarkKind::Fact.lines([others]));
+        pattern.evidence.push(Evidence::Text(others));
         return Some(pattern);
     }
     let mut origins: Vec<Row> = origins.into_values().map(|item| item.row).collect();

@@ -70,7 +70,7 @@ fn wrong_compensation_order_by_the_decider() {
         anomaly.because,
         "saga s1: release came before refund, but compensations run in reverse order"
     );
-    let edge = |line: &str| anomaly.explain.iter().any(|l| l == line);
+    let edge = |line: &str| anomaly.lines().iter().any(|l| l == line);
     assert!(edge("edge reserve(s1) -> charge(s1): program order (required)"), "{anomaly:#?}");
     assert!(edge("edge refund(s1) -> release(s1): reverse order of compensations (required)"));
     assert!(edge("edge release(s1) -> refund(s1): happens before (observed)"));

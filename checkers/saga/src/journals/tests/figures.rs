@@ -1,6 +1,6 @@
 //! The figure of a saga matches its explanation, and the violation in it is highlighted.
 
-use danso_vocab::codec::saga_row::SagaRow;
+use danso_vocab::evidence::SagaRow;
 use danso_vocab::figure::{Figure, Graph};
 use danso_vocab::{Anomaly, Value};
 
@@ -11,7 +11,8 @@ pub(super) fn graph(anomaly: &Anomaly) -> Option<&Graph> {
     let Figure::Graph(graph) = anomaly.figure.as_ref()? else { panic!("{anomaly:#?}") };
     let saga = anomaly.key.as_ref().and_then(Value::str).unwrap();
     let word = |at: u32| &graph.vertices[at as usize].words;
-    let mut said = anomaly.explain.iter().filter(|l| l.starts_with("edge ")).collect::<Vec<_>>();
+    let lines = anomaly.lines();
+    let mut said = lines.iter().filter(|l| l.starts_with("edge ")).collect::<Vec<_>>();
     for edge in &graph.edges {
         let (a, b) = (word(edge.from), word(edge.to));
         let line = format!("edge {a}({saga}) -> {b}({saga}): {} ({})", edge.words, edge.kind);
@@ -27,7 +28,7 @@ pub(super) fn graph(anomaly: &Anomaly) -> Option<&Graph> {
         let Some(op) = vertex.op else { continue };
         let line = format!("node {}({saga}): {place}[", vertex.words);
         let reported = |l: &String| l.starts_with(&line) && l.ends_with(&format!("read by {op}"));
-        assert!(anomaly.explain.iter().any(reported), "{line} {anomaly:#?}");
+        assert!(anomaly.lines().iter().any(reported), "{line} {anomaly:#?}");
         assert!(anomaly.ops.contains(&op), "{anomaly:#?}");
     }
     Some(graph)
@@ -117,7 +118,7 @@ fn what_never_happened_is_drawn_where_it_is_missing() {
 #[test]
 fn the_rows_of_all_journals_are_listed_in_order() {
     let finding = Story::default().undone("s1", 1, 0..0).effect(1, "s1", "blocked").finding();
-    let rows = SagaRow::from_anomaly(shown(&finding, "missing-compensation"));
+    let rows = shown(&finding, "missing-compensation").saga_rows();
     let line = |it: &SagaRow| {
         [&it.service, &it.step, it.result.word(), &it.amounts, &it.problem].join(",")
     };

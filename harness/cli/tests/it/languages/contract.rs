@@ -143,7 +143,10 @@ fn rust() {
             Verdict::Invalid => 1,
             Verdict::Unknown => 2,
         };
-        (Some(code), format!("{} {:?}: {}", report.verdict(), report.anomalies(), report.reason()))
+        let mut names: Vec<_> = report.anomalies().iter().map(|anomaly| &anomaly.name).collect();
+        names.sort();
+        names.dedup();
+        (Some(code), format!("{} {names:?}: {}", report.verdict(), report.reason()))
     });
 }
 

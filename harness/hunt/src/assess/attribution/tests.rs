@@ -1,4 +1,4 @@
-use danso_record::evidence::Source;
+use danso_vocab::evidence::Source;
 use danso_vocab::{Call, Event, NodeId, Process};
 
 use super::*;
@@ -15,7 +15,7 @@ fn kinds(names: &[&str]) -> BTreeSet<String> {
 fn check(lines: &[&str]) -> Anomaly {
     Anomaly {
         ops: vec![OpId(0)],
-        ..Anomaly::new(CHECK_VIOLATED, String::new(), Source::Stdout.lines(lines))
+        ..Anomaly::new(CHECK_VIOLATED, "").with_all(Source::Stdout.lines(lines))
     }
 }
 

@@ -158,9 +158,9 @@ impl DistinctAnomalies {
 #[cfg(test)]
 mod tests {
     use danso_record::anomaly::CHECK_VIOLATED;
-    use danso_record::evidence::Source;
     use danso_record::{Anomaly, Finding, Judgement};
     use danso_runner::plan::spec::Exclusion;
+    use danso_vocab::evidence::Source;
 
     use super::*;
     use crate::experiment::site::{PointAction, Reach, Role, Site, Situation};
@@ -220,7 +220,7 @@ mod tests {
     #[test]
     fn another_answer_of_a_check_after_a_single_outage_is_another_finding() {
         let run = |(kind, line): (RunKind, &str)| {
-            let anomaly = Anomaly::new(CHECK_VIOLATED, String::new(), Vec::new());
+            let anomaly = Anomaly::new(CHECK_VIOLATED, "");
             let anomaly = Anomaly { evidence: Source::Stdout.lines(&[line]), ..anomaly };
             let findings = vec![Finding::invalid("checks", vec![anomaly])];
             let answers = CheckAnswers::new(&Judgement { findings, ..Judgement::default() }, kind);

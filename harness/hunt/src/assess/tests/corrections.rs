@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
-use danso_record::anomaly::{NO_RECOVERY, NodeFailure};
+use danso_record::anomaly::NO_RECOVERY;
 use danso_record::hunt::Hunt;
 use danso_record::judgement::Cause;
 use danso_record::shard::Shard;
 use danso_record::{Anomaly, Evidence, Symptom};
 use danso_vocab::Verdict::{self, Invalid, Unknown, Valid};
+use danso_vocab::anomaly::NodeFailure;
 use danso_vocab::point::LoggedCall;
 use danso_vocab::stored::{Promise, Rules};
 use danso_vocab::{NodeId, Plan, Time};

@@ -6,12 +6,12 @@ use std::time::Duration;
 
 use danso_judge::plan::point_of;
 use danso_record::anomaly::{CHECK_VIOLATED, CRASHED};
-use danso_record::evidence::Source;
 use danso_record::explanation::Explanation;
 use danso_record::judgement::{Cause, Doubt};
 use danso_record::{Anomaly, Finding, Judgement, Symptom};
+use danso_vocab::evidence::Source;
 use danso_vocab::point::{LoggedCall, Point};
-use danso_vocab::results::FaultReport;
+use danso_vocab::results::{FaultReport, FaultStatus};
 use danso_vocab::scenario::Pair;
 use danso_vocab::stored::trigger::Trigger;
 use danso_vocab::{
@@ -94,7 +94,7 @@ pub(super) fn purpose(plan: &Plan) -> Purpose {
 }
 
 pub(super) fn anomaly(name: &'static str) -> Anomaly {
-    Anomaly::new(name, format!("there is a {name}"), Vec::new())
+    Anomaly::new(name, format!("there is a {name}"))
 }
 
 pub(super) fn violated_check(name: &str) -> Anomaly {
@@ -170,7 +170,11 @@ impl Outcome {
             nodes: Vec::new(),
             start: (!self.has_no_effect).then_some(Time(1)),
             stop: (!self.has_no_effect).then_some(Time(9)),
-            bit: !self.has_no_effect,
+            status: if self.has_no_effect {
+                FaultStatus::NoEffect
+            } else {
+                FaultStatus::TookEffect
+            },
             effect: String::new(),
         };
         let explanation = |(position, anomaly): (usize, &Anomaly)| Explanation {

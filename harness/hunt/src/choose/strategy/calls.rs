@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use danso_record::hunt::{CrashPoint, CrashPoints, Hunt};
-use danso_vocab::codec::call_row::CallRow;
+use danso_vocab::evidence::CallRow;
 use danso_vocab::point::Point;
 use danso_vocab::{Injection, Plan, Rng, Schedule};
 

@@ -11,7 +11,7 @@ use std::time::Duration;
 use danso_record::anomaly::{CHECK_VIOLATED, NO_RECOVERY};
 use danso_record::hunt::UnsyncedWrites;
 use danso_record::{Anomaly, Symptom, suspects};
-use danso_vocab::codec::mark::MarkKind;
+use danso_vocab::evidence::MarkKind;
 use danso_vocab::{History, NodeId, Plan, Time};
 
 use super::{Observation, SequenceRun};

@@ -3,7 +3,7 @@
 use danso_record::evidence::CLIENTS;
 use danso_record::explanation::{ExplanationStep, StepKind};
 use danso_record::{Record, inert};
-use danso_vocab::codec::call_row::{CallRow, RowKind};
+use danso_vocab::evidence::{CallRow, RowKind};
 
 use super::{MAX_STEPS, Proof};
 

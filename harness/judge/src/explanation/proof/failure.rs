@@ -2,10 +2,11 @@
 //! and its end.
 
 use danso_import::history::words::mentions_failure;
-use danso_record::anomaly::{CRASHED, NodeFailure};
+use danso_record::anomaly::CRASHED;
 use danso_record::explanation::{ExplanationStep, StepKind};
 use danso_record::notes::NodeNote;
 use danso_record::{Anomaly, Record, Stamped, fatal, inert, serving_node, suspects};
+use danso_vocab::anomaly::NodeFailure;
 use danso_vocab::{NodeId, Time};
 
 use super::Proof;

@@ -7,7 +7,7 @@ use danso_record::anomaly::NO_RECOVERY;
 use danso_record::explanation::{ExplanationStep, mentions};
 use danso_record::notes::Phase;
 use danso_record::{Anomaly, Record, inert, serving_node};
-use danso_vocab::codec::mark::MarkKind;
+use danso_vocab::evidence::MarkKind;
 use danso_vocab::{Op, OpId, Status, Time};
 
 use super::{MAX_STEPS, Proof, period};

@@ -3,7 +3,7 @@
 use danso_record::explanation::{ExplanationStep, StepKind};
 use danso_record::suspects::{CRASHES, SAGA_MARGIN};
 use danso_record::{Record, inert};
-use danso_vocab::codec::saga_row::{RowResult, SagaRow};
+use danso_vocab::evidence::{RowResult, SagaRow};
 use danso_vocab::{Op, Time};
 
 use super::{MAX_STEPS, Proof, period};

@@ -72,7 +72,7 @@ pub fn load(
 
 /// Reads the keys of `[saga]`.
 pub fn table(keys: &BTreeMap<String, Value>) -> anyhow::Result<SagaTable> {
-    SagaTable::parse(keys).map_err(|error| usage(error.to_string()))
+    SagaTable::parse(keys).map_err(|error| usage(error.at("saga").to_string()))
 }
 
 fn read_files(

@@ -21,7 +21,7 @@ const MAX_READ_BYTES: u64 = 2 * LOG_CAP;
 
 /// The parts of the nodes' output that a report contains.
 pub fn logs(run_dir: &RunDir, plan: &Plan, record: &Record<'_>) -> Vec<NodeLog> {
-    let zero = record.judgement.facts().time_zero.and_then(|text| text.parse().ok());
+    let zero = record.judgement.time_zero.as_ref().and_then(|text| text.parse().ok());
     let mut logs = Vec::new();
     for node in NodeId::all(plan.target.nodes()) {
         for name in ["stderr", "stdout"] {

@@ -9,7 +9,7 @@ use danso_vocab::traffic::Message;
 /// The messages that a report can count. It has none if the log is missing or damaged, or omits some.
 pub fn messages(run_dir: &RunDir, judgement: &Judgement) -> Vec<NodeMessage> {
     let read = || {
-        let lead = judgement.facts().traffic_lead?;
+        let lead = judgement.traffic_lead?;
         let log = traffic::read(&std::fs::read(run_dir.traffic()).ok()?).ok()?;
         let between_nodes = |message: Message| {
             Some(NodeMessage {

@@ -31,7 +31,7 @@ fn a_lost_update_has_its_field_in_three_columns() {
     let (finding, _) = judged(&with("add", Conflict::Overwrite), 1, change);
     assert_eq!(finding.anomalies[0].name, "impossible-state");
     assert_eq!(
-        finding.anomalies[0].explain[0],
+        finding.anomalies[0].lines()[0],
         "field: look.body.total | A then B: 10 | B then A: 10 | observed: 5"
     );
 }

@@ -107,7 +107,7 @@ fn an_unknown_outcome_that_is_needed_elsewhere_is_named() {
     assert_eq!(ids(&found), [10, 8]);
     let line = "p1's cancel 0 (#2), of unknown outcome, would explain it, but not together with the \
                 other results";
-    assert!(found.explain.iter().any(|it| it == line), "{found:#?}");
+    assert!(found.lines().iter().any(|it| it == line), "{found:#?}");
 }
 
 #[test]
@@ -121,7 +121,7 @@ fn a_long_beginning_is_replaced_by_its_state() {
          p199's add 2 (#398) leaves the state [400]"
     );
     assert_eq!(ids(&found), [400, 398]);
-    assert_eq!(found.explain[0], "before the first listed operation, the state can be [398]");
+    assert_eq!(found.lines()[0], "before the first listed operation, the state can be [398]");
     let Some(Figure::Orders(orders)) = &found.figure else { panic!("{found:#?}") };
     let steps: Vec<_> = orders[0].steps.iter().map(|step| (step.op.0, &*step.state)).collect();
     assert_eq!(steps, [(396, "[398]"), (398, "[400]")]);

@@ -2,9 +2,8 @@
 
 use danso_checkers_common::brief::brief;
 use danso_checkers_common::marks;
-use danso_vocab::codec::remark::RemarkKind;
 use danso_vocab::words::joined;
-use danso_vocab::{Anomaly, Value};
+use danso_vocab::{Anomaly, Evidence, Value};
 use rustc_hash::FxHashSet;
 
 use super::super::super::object::Item;
@@ -31,39 +30,42 @@ impl Finder<'_, '_> {
         let (object, items) = (self.object, self.items(&example.listed));
         let start = self.path.states[example.from];
         let mut orders = Orders::starting_in(start, object, self.effort.machine, &items, None);
-        let mut explain = Vec::new();
+        let mut evidence = Vec::new();
         if start != StateIdx::INITIAL {
             let state = brief(self.effort.machine.describe(start));
             let before = format!("before the first listed operation, the state can be {state}");
-            explain.extend(RemarkKind::Fact.lines([before]));
+            evidence.push(Evidence::Text(before));
             let last = (0..example.from).rfind(|at| self.path.changes(*at));
             orders.follow(last.map(|at| object.op(&self.path.items[at]).id()), state);
         }
         let mut reasoning = orders.lines();
         reasoning.extend(self.excluded(example, &items));
-        explain.extend(RemarkKind::Reasoning.lines(reasoning));
-        explain.extend(RemarkKind::Fact.lines(match self.prefix.len() - items.len() {
+        evidence.extend(reasoning.into_iter().map(Evidence::Reasoning));
+        let omitted = match self.prefix.len() - items.len() {
             0 => None,
             1 => Some(
-                "1 earlier or concurrent operation is not shown; it does not explain this result".to_owned(),
+                "1 earlier or concurrent operation is not shown; it does not explain this result"
+                    .to_owned(),
             ),
             n => Some(format!(
                 "{n} earlier or concurrent operations are not shown; no order of them explains this result"
             )),
-        }));
+        };
+        evidence.extend(omitted.map(Evidence::Text));
         let label = self
             .difference()
             .map(|(found, _)| found)
             .or(self.expected.text().map(|it| format!("expected {it}")));
-        explain.extend(label.map(|label| marks::wrong(object.op(&self.x), label)));
+        evidence.extend(label.map(|label| marks::wrong(object.op(&self.x), label)));
         let others = items.iter().rev().filter(|item| item.row != self.x.row);
         Anomaly {
             name: name.into(),
             key: object.key.clone(),
             ops: [&self.x].into_iter().chain(others).map(|item| object.op(item).id()).collect(),
             because: self.sentence(example),
-            explain,
+            evidence,
             figure: orders.figure(),
+            ..Anomaly::default()
         }
     }
 

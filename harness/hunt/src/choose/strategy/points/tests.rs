@@ -405,7 +405,7 @@ fn a_fault_is_the_cause_only_if_no_other_one_can_be() {
     let history = History::from_events((1..).map(Time).zip(events)).unwrap();
     let cause = |ops: &[usize]| {
         let ops = ops.iter().map(|row| history.row(*row).id()).collect();
-        let anomaly = Anomaly { ops, ..Anomaly::new("a", String::new(), Vec::new()) };
+        let anomaly = Anomaly { ops, ..Anomaly::new("a", "") };
         let findings = vec![Finding::invalid("register", vec![anomaly])];
         let judgement = Judgement { findings, ..Judgement::default() };
         let observed = Observation::new(&history, &plan, &judgement, vec![String::new(); 3]);
@@ -419,7 +419,7 @@ fn a_fault_is_the_cause_only_if_no_other_one_can_be() {
     let check = |subject: &str, rows: [usize; 2]| Anomaly {
         ops: rows.map(|row| history.row(row).id()).into(),
         subject: Some(subject.to_owned()),
-        ..Anomaly::new("a", String::new(), Vec::new())
+        ..Anomaly::new("a", "")
     };
     let checks = [check("known", [0, 1]), check("new", [1, 2])];
     let findings = vec![Finding::invalid("checks", checks.to_vec())];

@@ -1,26 +1,26 @@
-//! [`FieldRow`]: a field in which a trial differs from a serial order, stored as a line of an anomaly's
-//! explanation in the form of a [saga's rows](super::saga_row).
+//! [`FieldRow`]: a field in which a trial differs from its serial orders.
 
 use std::fmt;
 
-use super::saga_row::{fields, write_fields};
-use crate::stored::FieldRow;
+use serde::{Deserialize, Serialize};
+
+use super::write_fields;
+
+/// A field, and its values as text. None is empty.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FieldRow {
+    /// The result that has it, and its path there.
+    pub field: String,
+    /// One for each of [`FieldRow::TITLES`].
+    pub values: [String; 3],
+    /// If one operation was refused: `A alone` or `B alone`, and the value after only the other one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub alone: Option<[String; 2]>,
+}
 
 impl FieldRow {
     /// The titles of the columns.
     pub const TITLES: [&str; 3] = ["A then B", "B then A", "observed"];
-
-    /// The row that a line stores, if it is one.
-    pub fn from_line(line: &str) -> Option<FieldRow> {
-        let mut fields = fields(line.strip_prefix("field: ")?);
-        let field = fields.next()?;
-        let [first, second, observed] = Self::TITLES
-            .map(|title| Some(fields.next()?.strip_prefix(title)?.strip_prefix(": ")?.to_owned()));
-        let alone = fields
-            .next()
-            .and_then(|it| Some(<[&str; 2]>::from(it.split_once(": ")?).map(str::to_owned)));
-        Some(FieldRow { field, values: [first?, second?, observed?], alone })
-    }
 
     /// The title and the value of each column. The observed one comes last.
     pub fn columns(&self) -> Vec<[&str; 2]> {

@@ -1,10 +1,9 @@
 //! [`Figure`]s within `results.json`.
 
+use danso_vocab::codec::ReadError;
+use danso_vocab::figure::{Edge, Figure, Graph, Order, OrderStep, Vertex};
+use danso_vocab::{Name, OpId};
 use serde::{Deserialize, Serialize};
-
-use super::ReadError;
-use crate::figure::{Edge, Figure, Graph, Order, OrderStep, Vertex};
-use crate::{Name, OpId};
 
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
