@@ -5,7 +5,7 @@ use std::time::Duration;
 use danso_record::Record;
 use danso_record::notes::{Phase, Recorded, SkippedTime};
 use danso_vocab::Verdict;
-use danso_vocab::stored::IdleTime;
+use danso_vocab::plan::IdleTime;
 
 /// A run that has waited this long after healing recommends `skip-idle`.
 const LONG_WAIT: Duration = Duration::from_secs(25);

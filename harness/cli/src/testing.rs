@@ -168,7 +168,7 @@ impl Test {
         if let Some(name) = this_test() {
             plan.name = name.replace("::", "-");
         }
-        if plan.rules.idle_time == danso_vocab::stored::IdleTime::Skipped {
+        if plan.rules.idle_time == danso_vocab::plan::IdleTime::Skipped {
             let why = "skip-idle would change the clocks of all tests in this process: start `danso run` instead";
             return Err(usage(why));
         }

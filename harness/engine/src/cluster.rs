@@ -54,7 +54,7 @@ use danso_sandbox::process::cgroup::Groups;
 use danso_sandbox::process::{LaunchSpec, LoweredLimits, PYTHON_STACKS, ProcessManager, access};
 use danso_sandbox::task::lock;
 use danso_sandbox::tmp::PrivateTmp;
-use danso_vocab::stored::Rules;
+use danso_vocab::plan::Rules;
 use danso_vocab::{FaultId, NodeId};
 use futures_util::future::join_all;
 use tokio::sync::RwLock;

@@ -60,7 +60,7 @@ pub use danso_record::fault::{
 use danso_record::fault_kind;
 pub use danso_record::fault_kind::is_outage;
 use danso_sandbox::network::{Link, Policy};
-use danso_vocab::stored::{args, trigger};
+use danso_vocab::fault::{args, trigger};
 use danso_vocab::{Fault, FaultId, Injection, NodeId, Rng, Schedule, Value};
 
 pub use self::action::check_actions;

@@ -19,7 +19,7 @@ use danso_record::hunt::Hunt;
 use danso_reports::hunt::{html, write};
 use danso_runner::common::files::write_whole;
 use danso_runner::common::shell;
-use danso_vocab::stored::Promise;
+use danso_vocab::plan::Promise;
 
 use crate::assess::{Assessor, Event, Goal, Requirements, RunId, SearchEnd};
 use crate::choose::search::{LEAST_TIME, PlanSearch};

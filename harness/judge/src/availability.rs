@@ -3,7 +3,7 @@
 use danso_record::anomaly::UNAVAILABLE;
 use danso_record::planned::required_availability;
 use danso_record::{Anomaly, Finding};
-use danso_vocab::stored::ErrorCode;
+use danso_vocab::error_code::ErrorCode;
 use danso_vocab::{History, Plan, Status};
 
 pub(crate) const NAME: &str = "availability";

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use danso_record::notes::Phase;
-use danso_vocab::stored::Promise;
+use danso_vocab::plan::Promise;
 use danso_vocab::time::human;
 use danso_vocab::{Op, Plan, Time};
 use danso_workloads::{custom, late};

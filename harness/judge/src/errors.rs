@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use danso_vocab::Op;
-use danso_vocab::stored::ErrorCode;
+use danso_vocab::error_code::ErrorCode;
 use danso_vocab::words::brief;
 
 /// The number of different errors that are quoted.

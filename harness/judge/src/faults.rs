@@ -7,9 +7,9 @@ use std::collections::BTreeSet;
 use danso_record::notes::NodeNote;
 use danso_record::timeline::InjectedFault;
 use danso_record::{Timeline, fault};
+use danso_vocab::fault::trigger::Trigger;
 use danso_vocab::point::PointTable;
 use danso_vocab::results::{FaultReport, FaultStatus};
-use danso_vocab::stored::trigger::Trigger;
 use danso_vocab::{History, Injection, NodeId, Plan, Start, Time};
 
 use crate::status::JudgedFault;

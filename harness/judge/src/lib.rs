@@ -59,8 +59,8 @@ use self::plan::Operation;
 pub use self::reason::align_reason;
 use self::reason::reason;
 use self::rules::Ruling;
-pub use self::unrecorded::keep_anomalies;
 pub use self::run_checks::RUN_CHECKS;
+pub use self::unrecorded::keep_anomalies;
 
 /// Combines the findings of the checkers with the evidence of the run. `interrupted` comes from outside
 /// the history, which may not have been able to record it.

@@ -24,7 +24,7 @@ use danso_record::notes::recovery::{Attempts, Kind, OutageRate, Recovery, Reliab
 use danso_record::planned::check_name;
 use danso_record::{Anomaly, Evidence, Finding};
 use danso_vocab::evidence::Source;
-use danso_vocab::stored::{Promise, Rules};
+use danso_vocab::plan::{Promise, Rules};
 use danso_vocab::{Op, Plan, Value, Verdict};
 
 use self::errors::{Errors, MAY_BE_REFUSAL};

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use danso_record::notes::{FirstStart, PointMiss};
 use danso_record::timeline::{InjectedFault, MissedFault};
 use danso_record::{Evidence, Finding, fault_kind, suspects};
+use danso_vocab::fault::trigger::{Trigger, When};
 use danso_vocab::point::{Point, PointTable};
 use danso_vocab::results::FaultStatus;
-use danso_vocab::stored::trigger::{Trigger, When};
 use danso_vocab::words::times;
 use danso_vocab::{History, NodeId, Plan};
 

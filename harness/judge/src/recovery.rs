@@ -6,7 +6,7 @@ use std::time::Duration;
 use danso_record::errors::is_refusal;
 use danso_record::notes::Phase;
 use danso_record::notes::recovery::{Attempts, QuietPeriod, Recovery, Reliability};
-use danso_vocab::stored::IdleTime;
+use danso_vocab::plan::IdleTime;
 use danso_vocab::{FaultId, Op, Value};
 
 use super::case::Case;

@@ -2,7 +2,7 @@
 
 use danso_record::fault_kind::is_outage;
 use danso_vocab::Plan;
-use danso_vocab::stored::RequestedFaults;
+use danso_vocab::plan::RequestedFaults;
 
 use crate::case::{Begun, Case};
 

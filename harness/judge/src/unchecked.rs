@@ -10,7 +10,7 @@ use std::time::Duration;
 use danso_record::fault_kind;
 use danso_record::notes::Phase;
 use danso_record::notes::recovery::Recovery;
-use danso_vocab::stored::ErrorCode;
+use danso_vocab::error_code::ErrorCode;
 use danso_vocab::{Op, Plan, Time};
 
 use super::case::Case;

@@ -5,8 +5,8 @@
 use danso_record::notes::Phase;
 use danso_record::planned::CLOSING_TIMEOUT;
 use danso_record::{Finding, Judgement};
+use danso_vocab::plan::Observation;
 use danso_vocab::scenario::Scenario;
-use danso_vocab::stored::Observation;
 use danso_vocab::words::joined;
 use danso_vocab::{Plan, Verdict};
 

@@ -3,7 +3,7 @@
 //! among its arguments.
 
 use danso_vocab::codec::{self, ReadError};
-use danso_vocab::stored::Rules;
+use danso_vocab::plan::Rules;
 use danso_vocab::{ParamSpec, Params, Plan};
 use danso_workloads::{custom, late};
 use serde::Deserialize;
@@ -213,7 +213,9 @@ fn names_points(plan: &Plan) -> bool {
 /// Adds the parameters that the workload has gained, with their defaults.
 fn complete_params(plan: &mut Plan, version: u64) {
     let of_test_file = (plan.workload.name == custom::NAME).then_some(&custom::WORKLOAD);
-    let Some(workload) = danso_workloads::find(&plan.workload.name).or(of_test_file) else { return };
+    let Some(workload) = danso_workloads::find(&plan.workload.name).or(of_test_file) else {
+        return;
+    };
     let stored = &plan.workload.params;
     let mut params = stored.clone();
     for param in workload.params {
@@ -223,8 +225,7 @@ fn complete_params(plan: &mut Plan, version: u64) {
     params.extend(stored.clone());
     // A plan has the bound on late effects only if its test does. Version 1 also stored the default.
     if let Some((bound, _)) = late::given_bound(workload.name, &params) {
-        let is_default =
-            |it: &ParamSpec| it.name == bound && (it.default)() == params[bound];
+        let is_default = |it: &ParamSpec| it.name == bound && (it.default)() == params[bound];
         if !stored.contains_key(bound) || version == 1 && workload.params.iter().any(is_default) {
             params.remove(bound);
         }

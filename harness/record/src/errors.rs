@@ -1,6 +1,6 @@
 //! What the code of an error says about its operation, in every client.
 
-use danso_vocab::stored::ErrorCode;
+use danso_vocab::error_code::ErrorCode;
 
 /// The codes of errors that are refusals in every client. Details may follow a colon.
 const REFUSALS: [ErrorCode; 3] =

@@ -4,7 +4,7 @@
 mod after_ready;
 mod required;
 
-use danso_vocab::stored::args::{self, Args};
+use danso_vocab::fault::args::{self, Args};
 use danso_vocab::{Fault, Injection, Schedule, Start, Value};
 
 pub use self::after_ready::{AFTER_READY, after_ready, set_after_ready};

@@ -1,8 +1,8 @@
 //! What a planned injection waits for besides its time, in words: a point, or another injection.
 
+use danso_vocab::fault::args::time;
+use danso_vocab::fault::trigger::{Relative, Trigger, When};
 use danso_vocab::point::Message;
-use danso_vocab::stored::args::time;
-use danso_vocab::stored::trigger::{Relative, Trigger, When};
 use danso_vocab::{Fault, Value};
 
 use crate::inert;

@@ -5,7 +5,6 @@ pub mod calls;
 pub mod certificate;
 pub mod json;
 pub mod jsonl;
-pub(crate) mod nanos;
 pub(crate) mod number;
 pub mod plan;
 pub(crate) mod quota;
@@ -44,11 +43,6 @@ impl ReadError {
     pub fn whole(message: String) -> Self {
         ReadError { line: 1, column: 1, message }
     }
-}
-
-/// Whether a field is left out of its file.
-pub(crate) fn is_default<T: Default + PartialEq>(value: &T) -> bool {
-    *value == T::default()
 }
 
 /// Rejects a format version that this danso does not know.

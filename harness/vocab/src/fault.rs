@@ -1,12 +1,15 @@
 //! [`Fault`], [`Injection`], [`Schedule`]: the faults of a run, drawn before it starts.
 
+pub mod args;
+pub mod trigger;
+
 use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::stored::trigger::{Relative, Trigger};
+use self::trigger::{Relative, Trigger};
 use crate::{Name, NodeId, Time, Value};
 
 /// Identifies an injection within its run.

@@ -25,6 +25,7 @@ pub mod checker;
 pub mod codec;
 #[doc(hidden)]
 pub mod driver;
+pub mod error_code;
 pub mod event;
 pub mod evidence;
 pub mod fault;
@@ -47,8 +48,6 @@ pub mod rng;
 pub mod scenario;
 #[doc(hidden)]
 pub mod sort;
-#[doc(hidden)]
-pub mod stored;
 #[cfg(test)]
 mod strategies;
 pub mod suggest;

@@ -1,12 +1,22 @@
 //! [`Plan`]: everything decided before a run, including every random choice.
 
+mod inspection;
+mod observation;
+mod requested;
+mod rules;
+mod settings;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::codec::nanos;
-use crate::stored::{ChosenSettings, InspectionRequest, Observation, RequestedFaults, Rules};
+pub use self::inspection::InspectionRequest;
+pub use self::observation::Observation;
+pub use self::requested::RequestedFaults;
+pub use self::rules::{IdleTime, Promise, Rules};
+pub use self::settings::{ChosenSettings, SettingTemplate};
+use crate::time::nanos;
 use crate::{Fault, Schedule, Value, Verdict};
 
 /// A complete plan. Stored as `plan.json` it suffices to repeat the run: the seed is kept for
@@ -159,7 +169,7 @@ pub struct LoadPlan {
     /// A seed for each worker's stream of calls. As many as there are workers.
     pub streams: Vec<u64>,
     /// What clients do when a node does not respond.
-    #[serde(default, skip_serializing_if = "crate::codec::is_default")]
+    #[serde(default, skip_serializing_if = "Resilience::is_default")]
     pub resilience: Resilience,
 }
 
@@ -202,6 +212,12 @@ impl Default for Resilience {
             open: Duration::from_secs(1),
             bulkhead: 0,
         }
+    }
+}
+
+impl Resilience {
+    fn is_default(&self) -> bool {
+        *self == Resilience::default()
     }
 }
 

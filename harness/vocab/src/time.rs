@@ -1,5 +1,7 @@
 //! [`Time`]: nanoseconds since the start of the run, from one monotonic clock.
 
+pub(crate) mod nanos;
+
 use std::fmt;
 use std::ops::{Add, Sub};
 use std::time::Duration;

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use danso_vocab::error_code::{ErrorCode, is_failed_comparison};
 use danso_vocab::history::MicroOpKind;
-use danso_vocab::stored::{ErrorCode, is_failed_comparison};
 use danso_vocab::{Op, Status, Time};
 
 use super::Span;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use danso_record::planned::check_name;
 use danso_record::{NodeNames, Record, inert};
-use danso_vocab::stored::{ChosenSettings, InspectionRequest};
+use danso_vocab::plan::{ChosenSettings, InspectionRequest};
 use danso_vocab::time::human;
 use danso_vocab::words::counted;
 use danso_vocab::{Fault, Injection, Plan, Start, Value};
@@ -103,7 +103,8 @@ fn settings(plan: &Plan) -> Html {
 fn checks(plan: &Plan) -> BTreeMap<String, Value> {
     let InspectionRequest { checks, logs_lack, assertions, refusals, .. } = plan.inspection.clone();
     let checks = checks.into_iter().enumerate();
-    let mut all: BTreeMap<_, _> = checks.map(|(at, check)| (check_name(&check, at), check)).collect();
+    let mut all: BTreeMap<_, _> =
+        checks.map(|(at, check)| (check_name(&check, at), check)).collect();
     all.extend((!logs_lack.is_empty()).then(|| ("expect.logs-lack".to_owned(), logs_lack.into())));
     all.extend(assertions.then(|| ("expect.assertions".to_owned(), true.into())));
     all.extend(refusals.map(|refusals| ("expect.refusals".to_owned(), refusals.into())));

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use danso_vocab::Outcome;
-use danso_vocab::stored::ErrorCode;
+use danso_vocab::error_code::ErrorCode;
 use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use reqwest::header::{HOST, HeaderMap, HeaderValue};
 use reqwest::{Client, Method, Request, RequestBuilder, Response, Url, redirect, retry};

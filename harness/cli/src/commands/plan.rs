@@ -10,7 +10,7 @@ use danso_record::trigger;
 use danso_runner::common::toml::as_toml;
 use danso_runner::plan::spec::Spec;
 use danso_runner::plan::{headline, lookup, planner};
-use danso_vocab::stored::InspectionRequest;
+use danso_vocab::plan::InspectionRequest;
 use danso_vocab::{Fault, NodeId, Nodes, Plan, Start, Value, codec};
 
 use crate::commands::args::TestArgs;

@@ -18,8 +18,8 @@ use danso_runner::run::junit;
 use danso_runner::run::launch::{FinishedRun, Launch};
 use danso_runner::run::live_check::LiveCheck;
 use danso_sandbox::network::{self, Ability, Choice};
+use danso_vocab::plan::IdleTime;
 use danso_vocab::point::{self, PointTable};
-use danso_vocab::stored::IdleTime;
 use danso_vocab::{NodeId, Plan, Verdict, codec};
 
 use crate::commands::args::{LimitArgs, TestArgs};

@@ -9,8 +9,8 @@ use danso_record::notes::FirstStart;
 use danso_sandbox::disk::{DiskKind, PageCache};
 use danso_sandbox::network::{Ability, Party};
 use danso_sandbox::points::{Equipment, Peers, Points, Requests};
+use danso_vocab::fault::trigger::AtPoint;
 use danso_vocab::point::Point;
-use danso_vocab::stored::trigger::AtPoint;
 use danso_vocab::{Event, NodeId, Note, Plan, point, warning};
 
 use super::Cluster;

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use danso_record::notes::{Recorded, SkippedTime, roughly};
 use danso_sandbox::clock::skipping::{self, Delays, Obstacle, Surroundings, Timekeeper};
 use danso_sandbox::network::Party;
-use danso_vocab::stored::IdleTime;
+use danso_vocab::plan::IdleTime;
 use danso_vocab::{NodeId, Note, warning};
 use nix::unistd::Pid;
 

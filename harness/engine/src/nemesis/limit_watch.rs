@@ -12,7 +12,7 @@ use danso_sandbox::process::{LimitWatch, LimitedResource, NewProcesses, Reach, o
 use danso_sandbox::task;
 use danso_sandbox::written::open_for_writing;
 use danso_vocab::NodeId;
-use danso_vocab::stored::IdleTime;
+use danso_vocab::plan::IdleTime;
 use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 use tokio::time::timeout;

@@ -22,7 +22,8 @@ use std::time::Duration;
 use danso_sandbox::task::lock;
 use danso_vocab::codec::spelling::Spellings;
 use danso_vocab::driver::Performed;
-use danso_vocab::stored::{ErrorCode, InspectionRequest};
+use danso_vocab::error_code::ErrorCode;
+use danso_vocab::plan::InspectionRequest;
 use danso_vocab::{
     Call, Event, Generator, Name, NodeId, Outcome, Process, Rng, Step, Time, Value, warning,
 };

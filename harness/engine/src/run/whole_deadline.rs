@@ -2,7 +2,7 @@
 //! expiries show.
 
 use danso_sandbox::task::lock;
-use danso_vocab::stored::IdleTime;
+use danso_vocab::plan::IdleTime;
 use tokio::time::{Instant, sleep_until};
 
 use super::confirmation::FinalReads;

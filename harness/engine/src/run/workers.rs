@@ -10,7 +10,7 @@ use danso_record::notes::{Phase, RunNote};
 use danso_record::planned::recovery_allowance;
 use danso_sandbox::network::Party;
 use danso_sandbox::task::{self, lock};
-use danso_vocab::stored::IdleTime;
+use danso_vocab::plan::IdleTime;
 use danso_vocab::{Generator, Rng, WorkerInfo};
 use futures_util::future::{select_all, try_join_all};
 use tokio::sync::watch;

@@ -13,7 +13,7 @@ use danso_sandbox::process::cgroup::{Controller, Groups};
 use danso_sandbox::remote::{Remote, RemoteHelper};
 use danso_sandbox::task;
 use danso_sandbox::tmp::{self, PrivateTmp};
-use danso_vocab::stored::IdleTime;
+use danso_vocab::plan::IdleTime;
 use danso_vocab::{NodeId, Note, Schedule, warning};
 use futures_util::future::join_all;
 

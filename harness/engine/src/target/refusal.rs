@@ -6,7 +6,8 @@ use std::cell::Cell;
 use danso_record::errors::is_refusal;
 use danso_record::notes::recovery::ErrorClass;
 use danso_vocab::Outcome;
-use danso_vocab::stored::{ErrorCode, InspectionRequest};
+use danso_vocab::error_code::ErrorCode;
+use danso_vocab::plan::InspectionRequest;
 
 /// The codes with which danso's clients say that no complete answer arrived.
 const UNANSWERED: [&str; 7] = [

@@ -13,8 +13,7 @@ use danso_engine::target::parts::TargetParts;
 use danso_engine::target::{NodeCommand, Target};
 use danso_import::jsonl;
 use danso_sandbox::network::{self, Backend, Choice, Spec};
-use danso_vocab::plan::{LoadPlan, TargetPlan, WorkloadPlan};
-use danso_vocab::stored::Rules;
+use danso_vocab::plan::{LoadPlan, Rules, TargetPlan, WorkloadPlan};
 use danso_vocab::{Call, Generator, History, NodeId, Plan, Rng, Schedule, Step, Value};
 
 /// How long runs wait for pending operations and for recovery.

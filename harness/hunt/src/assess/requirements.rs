@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use danso_record::Symptom;
+use danso_vocab::plan::Rules;
 use danso_vocab::scenario::Pair;
-use danso_vocab::stored::Rules;
 use danso_vocab::{Plan, Value};
 
 use crate::keep::configuration::Configuration;

@@ -10,7 +10,7 @@ use danso_record::Timeline;
 use danso_record::notes::{NodeNote, Phase};
 use danso_record::template::{fragment, template};
 use danso_record::timeline::NodeEvent;
-use danso_vocab::stored::ErrorCode;
+use danso_vocab::error_code::ErrorCode;
 use danso_vocab::{History, Status, Time};
 
 use crate::experiment::faults::{Combination, FaultWindow, recovery, windows};

@@ -8,7 +8,7 @@ use danso_record::hunt::OutageTarget;
 use danso_record::planned::required_availability;
 use danso_runner::common::error::usage;
 use danso_runner::shrink::deadline::{SAGA_RECOVERY, saga_recovery};
-use danso_vocab::stored::{IdleTime, Rules};
+use danso_vocab::plan::{IdleTime, Rules};
 use danso_vocab::{Injection, NodeId, Plan, Rng, Schedule, Value};
 use danso_workloads::late;
 

@@ -9,7 +9,7 @@ use danso_runner::plan::options::TestOptions;
 use danso_runner::plan::settings::fill::NODES;
 use danso_runner::plan::spec::{Faults, Spec, is_test_file};
 use danso_vocab::Value;
-use danso_vocab::stored::Promise;
+use danso_vocab::plan::Promise;
 
 /// The paths of `--set` that mean something in one test only.
 const OF_ONE_TEST: [&str; 7] = ["params", "workload", "saga", "client", "check", "fault", "name"];

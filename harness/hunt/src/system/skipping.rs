@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use danso_vocab::Plan;
-use danso_vocab::stored::IdleTime;
+use danso_vocab::plan::IdleTime;
 
 use super::HuntedSystem;
 

@@ -2,7 +2,7 @@ use danso_record::notes::recovery::{Attempts, Recovery};
 use danso_record::notes::{LimitUse, NodeAtLimit, Recorded};
 use danso_vocab::Verdict::{self, Invalid, Unknown, Valid};
 use danso_vocab::event::note;
-use danso_vocab::stored::Promise;
+use danso_vocab::plan::Promise;
 use danso_vocab::{Call, Event, FaultId, NodeId, Note, Outcome, Process, Start, Time, Value};
 
 use crate::tests::{good, judged, plan};

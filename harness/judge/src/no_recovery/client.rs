@@ -3,7 +3,7 @@
 use danso_record::anomaly::NO_RECOVERY;
 use danso_record::notes::{DamagedNote, Recorded, ReopenedClient};
 use danso_record::{Anomaly, Evidence};
-use danso_vocab::stored::Rules;
+use danso_vocab::plan::Rules;
 use danso_vocab::{Op, Time};
 
 use super::Failure;

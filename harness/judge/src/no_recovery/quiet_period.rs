@@ -5,7 +5,7 @@ use danso_record::anomaly::NO_RECOVERY;
 use danso_record::notes::recovery::{Attempts, Kind, QuietPeriod};
 use danso_record::{Anomaly, Evidence, Finding};
 use danso_vocab::evidence::Mark;
-use danso_vocab::stored::Rules;
+use danso_vocab::plan::Rules;
 use danso_vocab::{Op, Time, Value, Verdict};
 
 use super::errors::Errors;

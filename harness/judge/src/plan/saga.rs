@@ -7,7 +7,7 @@ use danso_checkers::saga::SagaTable;
 use danso_record::anomaly::OPEN_SAGA;
 use danso_record::fault_kind;
 use danso_record::planned::CLOSING_TIMEOUT;
-use danso_vocab::stored::Promise;
+use danso_vocab::plan::Promise;
 use danso_vocab::{Plan, Value};
 use danso_workloads::saga::{DEADLINE, NAME, PROMISE, SHARED_CLOCK, SHARED_DATA};
 

@@ -3,7 +3,7 @@ use danso_record::notes::Recorded;
 use danso_record::notes::inspection::{
     AssertionViolated, AssertionsRead, CheckResult, LogExcerpt, LogsSearched,
 };
-use danso_vocab::stored::InspectionRequest;
+use danso_vocab::plan::InspectionRequest;
 use danso_vocab::{Event, NodeId, Note, Plan, Value, Verdict};
 
 use super::super::tests::{good, judged, plan};

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use danso_vocab::stored::args::{self, Args};
+use danso_vocab::fault::args::{self, Args};
 use danso_vocab::{Fault, Value};
 
 /// The name of the argument.

@@ -11,7 +11,7 @@ mod waiting;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use danso_vocab::stored::ErrorCode;
+use danso_vocab::error_code::ErrorCode;
 use danso_vocab::{FaultId, History, Name, NodeId, Note, Outcome, Time, Value};
 
 pub use self::quiet_period::QuietPeriod;

@@ -8,7 +8,7 @@ use danso_judge::plan::closing::{can_watch, extra_round_time, rounds, wait};
 use danso_judge::plan::saga;
 use danso_record::notes::late::{CONFIRMING_READS, Wait, max_wait};
 use danso_record::planned::recovery_allowance;
-use danso_vocab::stored::{IdleTime, Promise, Rules};
+use danso_vocab::plan::{IdleTime, Promise, Rules};
 use danso_vocab::{Plan, Value};
 use danso_workloads::{late, saga_orders};
 

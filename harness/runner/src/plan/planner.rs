@@ -15,8 +15,9 @@ use danso_config::ConfigError;
 use danso_engine::nemesis;
 use danso_engine::target::Connect;
 use danso_engine::target::parts::TargetParts;
-use danso_vocab::plan::{Expect, LoadPlan, TargetPlan, WorkloadPlan};
-use danso_vocab::stored::{ChosenSettings, Observation, RequestedFaults, Rules};
+use danso_vocab::plan::{
+    ChosenSettings, Expect, LoadPlan, Observation, RequestedFaults, Rules, TargetPlan, WorkloadPlan,
+};
 use danso_vocab::{NodeId, ParamError, Params, Plan, Rng, Value, Workload};
 use danso_workloads::WORKLOADS;
 

@@ -4,7 +4,7 @@ pub mod fill;
 
 use std::collections::BTreeMap;
 
-use danso_vocab::stored::ChosenSettings;
+use danso_vocab::plan::ChosenSettings;
 use danso_vocab::{Plan, Value};
 
 use self::fill::Choice;

@@ -28,8 +28,7 @@ use std::time::Duration;
 
 use danso_config::ConfigError;
 use danso_engine::nemesis::{NEMESES, Request, Style};
-use danso_vocab::plan::Resilience;
-use danso_vocab::stored::{InspectionRequest, Rules};
+use danso_vocab::plan::{InspectionRequest, Resilience, Rules};
 use danso_vocab::time::parse_duration;
 use danso_vocab::{Value, Verdict};
 

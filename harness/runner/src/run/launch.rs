@@ -19,7 +19,7 @@ use danso_sandbox::clock::skipping;
 use danso_sandbox::network::{
     Ability, Backend, Ip, Network, Prepared, Shortfall, Spec as NetworkSpec,
 };
-use danso_vocab::stored::{IdleTime, Observation};
+use danso_vocab::plan::{IdleTime, Observation};
 use danso_vocab::{History, NodeId, Plan, Value, codec, warning};
 use danso_workloads::custom;
 

@@ -8,7 +8,7 @@ use danso_checkers::late::{MISSING, PERMANENT};
 use danso_record::anomaly::{CHECK_VIOLATED, NO_RECOVERY, OPEN_SAGA};
 use danso_record::notes::late::{AGREEING_ROUNDS, Ending, Round, Wait};
 use danso_record::{Anomaly, Judgement};
-use danso_vocab::stored::IdleTime;
+use danso_vocab::plan::IdleTime;
 use danso_vocab::time::parse_duration;
 use danso_vocab::{History, Plan};
 use danso_workloads::saga;

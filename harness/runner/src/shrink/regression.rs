@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use danso_record::anomaly::NO_RECOVERY;
 use danso_record::{Judgement, Symptom};
-use danso_vocab::stored::Promise;
+use danso_vocab::plan::Promise;
 use danso_vocab::{Plan, Value, Verdict};
 
 use super::{sequence, test_file};

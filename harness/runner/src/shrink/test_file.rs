@@ -14,8 +14,7 @@ use anyhow::Context;
 use danso_engine::nemesis;
 use danso_judge::plan::table_of;
 use danso_programs::model_program;
-use danso_vocab::plan::{Expect, Resilience};
-use danso_vocab::stored::{IdleTime, InspectionRequest, Promise, Rules};
+use danso_vocab::plan::{Expect, IdleTime, InspectionRequest, Promise, Resilience, Rules};
 use danso_vocab::{Fault, Injection, Nodes, Plan, Start, Value, Verdict};
 use toml_edit::{DocumentMut, Item, Table};
 

@@ -5,10 +5,13 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::{ReadError, is_default, nanos};
-use crate::plan::{Expect, LoadPlan, TargetPlan, WorkloadPlan};
-use crate::stored::trigger::Trigger;
-use crate::stored::{ChosenSettings, InspectionRequest, Observation, RequestedFaults, Rules};
+use super::ReadError;
+use crate::fault::trigger::Trigger;
+use crate::plan::{
+    ChosenSettings, Expect, InspectionRequest, LoadPlan, Observation, RequestedFaults, Rules,
+    TargetPlan, WorkloadPlan,
+};
+use crate::time::nanos;
 use crate::{
     Fault, FaultId, Injection, NodeId, Nodes, Plan, Schedule, Start, Time, Value, Verdict,
 };
@@ -91,6 +94,10 @@ struct StoredExpect {
     anomalies: Vec<String>,
     ok_rate: f64,
     min_ops: u64,
+}
+
+fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
 }
 
 /// The bytes of `plan.json`.
@@ -242,7 +249,7 @@ pub fn links(cut: &[(NodeId, NodeId)]) -> Value {
 mod tests {
     use super::*;
     use crate::plan::Resilience;
-    use crate::stored::{IdleTime, Promise, SettingTemplate};
+    use crate::plan::{IdleTime, Promise, SettingTemplate};
 
     fn plan() -> Plan {
         let fault = Fault::new(

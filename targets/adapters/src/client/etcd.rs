@@ -23,7 +23,7 @@ use std::time::Duration;
 
 use danso_engine::target::{Client, Fut};
 use danso_vocab::codec::json;
-use danso_vocab::stored::ErrorCode;
+use danso_vocab::error_code::ErrorCode;
 use danso_vocab::{Call, Outcome, Value};
 use reqwest::{Method, Response};
 use schemars::JsonSchema;

@@ -7,7 +7,7 @@
 use std::io;
 
 use danso_vocab::Outcome;
-use danso_vocab::stored::ErrorCode;
+use danso_vocab::error_code::ErrorCode;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use crate::connect::limited;

@@ -15,7 +15,7 @@
 //! An entry `txn` with `send` or `steps` is an operation like any other: the whole transaction is
 //! its `{value}`.
 
-use danso_vocab::stored::ErrorCode;
+use danso_vocab::error_code::ErrorCode;
 use danso_vocab::{Call, Value};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use danso_vocab::stored::ErrorCode;
+use danso_vocab::error_code::ErrorCode;
 use danso_vocab::{Call, Value};
 
 use super::{errors, logs};

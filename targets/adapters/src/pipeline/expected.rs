@@ -7,7 +7,7 @@ use std::mem::discriminant;
 
 use danso_vocab::Value;
 use danso_vocab::codec::json;
-use danso_vocab::stored::ErrorCode;
+use danso_vocab::error_code::ErrorCode;
 use danso_vocab::words::brief;
 
 use super::{Parse, ReadError, Values, literal};

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use danso_record::notes::recovery::ErrorClass;
-use danso_vocab::stored::ErrorCode;
+use danso_vocab::error_code::ErrorCode;
 use danso_vocab::{Call, NodeId, Outcome};
 use tokio::time::Instant;
 

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use danso_vocab::stored::IdleTime;
+use danso_vocab::plan::IdleTime;
 use tokio::time::Instant;
 
 use super::{Pace, RECOVERY_BACKOFF, Worker, WorkerContext, sleep_until_due};

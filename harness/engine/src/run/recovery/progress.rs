@@ -6,7 +6,7 @@ use danso_record::errors::is_timeout;
 use danso_record::notes::recovery::{
     AnswersInARow, Attempts, ErrorClass, Kind, MAX_KEYS, OutageRate, Recovery,
 };
-use danso_vocab::stored::ErrorCode;
+use danso_vocab::error_code::ErrorCode;
 use danso_vocab::{NodeId, Outcome, Time, Value};
 
 use crate::cluster::SilentNodes;

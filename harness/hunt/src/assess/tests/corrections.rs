@@ -9,8 +9,8 @@ use danso_record::shard::Shard;
 use danso_record::{Anomaly, Evidence, Symptom};
 use danso_vocab::Verdict::{self, Invalid, Unknown, Valid};
 use danso_vocab::anomaly::NodeFailure;
+use danso_vocab::plan::{Promise, Rules};
 use danso_vocab::point::LoggedCall;
-use danso_vocab::stored::{Promise, Rules};
 use danso_vocab::{NodeId, Plan, Time};
 
 use super::driver::{SimulatedHunt, merge};

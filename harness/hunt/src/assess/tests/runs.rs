@@ -10,10 +10,10 @@ use danso_record::explanation::Explanation;
 use danso_record::judgement::{Cause, Doubt};
 use danso_record::{Anomaly, Finding, Judgement, Symptom};
 use danso_vocab::evidence::Source;
+use danso_vocab::fault::trigger::Trigger;
 use danso_vocab::point::{LoggedCall, Point};
 use danso_vocab::results::{FaultReport, FaultStatus};
 use danso_vocab::scenario::Pair;
-use danso_vocab::stored::trigger::Trigger;
 use danso_vocab::{
     Fault, FaultId, History, Injection, Nodes, Plan, Schedule, Start, Time, Value, Verdict,
 };

@@ -5,7 +5,7 @@ use danso_record::anomaly::NO_RECOVERY;
 use danso_record::hunt::Hunt;
 use danso_record::judgement::{Cause, Doubt};
 use danso_runner::shrink::deadline::Deadline;
-use danso_vocab::stored::{Promise, Rules};
+use danso_vocab::plan::{Promise, Rules};
 use danso_vocab::{Plan, Rng};
 
 use super::driver::SimulatedHunt;

@@ -10,7 +10,7 @@ use danso_engine::target::capabilities::{Capabilities, Need};
 use danso_engine::target::parts::TargetParts;
 use danso_record::fault_kind;
 use danso_sandbox::network::{self, Ability, Choice, NetworkError};
-use danso_vocab::stored::{IdleTime, RequestedFaults};
+use danso_vocab::plan::{IdleTime, RequestedFaults};
 use danso_vocab::{Injection, NodeId, Rng, Schedule};
 
 use crate::common::error::usage;

@@ -1,7 +1,7 @@
 //! Stores the choice of `[settings]` in a plan.
 
 use danso_vocab::Plan;
-use danso_vocab::stored::ChosenSettings;
+use danso_vocab::plan::ChosenSettings;
 
 use crate::plan::settings::{OPTIONS, PARAMS};
 

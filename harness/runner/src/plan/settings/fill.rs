@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use danso_adapters::placeholder;
 use danso_engine::target::template;
 use danso_vocab::Value;
-use danso_vocab::stored::SettingTemplate;
+use danso_vocab::plan::SettingTemplate;
 use danso_vocab::suggest::no_such;
 
 /// A value for each setting.

@@ -8,8 +8,7 @@ use danso_config::{ConfigError, TimeSpan};
 use danso_engine::nemesis::Request;
 use danso_record::fault_kind;
 use danso_vocab::Verdict;
-use danso_vocab::plan::Resilience;
-use danso_vocab::stored::{IdleTime, InspectionRequest, Promise, Rules};
+use danso_vocab::plan::{IdleTime, InspectionRequest, Promise, Resilience, Rules};
 
 use super::tables::{
     AnyTable, BundledTarget, ChosenFaults, ExpectedVerdict, FaultTable, IpFamily, OneOrMore,

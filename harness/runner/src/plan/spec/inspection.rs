@@ -2,7 +2,7 @@
 
 use danso_config::ConfigError;
 use danso_vocab::Value;
-use danso_vocab::stored::InspectionRequest;
+use danso_vocab::plan::InspectionRequest;
 
 use super::Spec;
 use super::tables::{OneOrMore, TestFile};

@@ -9,7 +9,7 @@ use std::path::Path;
 use danso_adapters::placeholder;
 use danso_config::ConfigError;
 use danso_vocab::Value;
-use danso_vocab::stored::ChosenSettings;
+use danso_vocab::plan::ChosenSettings;
 use danso_vocab::suggest::similar;
 use serde_json::Value as Json;
 

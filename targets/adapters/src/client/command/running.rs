@@ -7,7 +7,7 @@ use std::time::Duration;
 use danso_engine::target::Startup;
 use danso_sandbox::shell::KillOnDrop;
 use danso_sandbox::task;
-use danso_vocab::stored::ErrorCode;
+use danso_vocab::error_code::ErrorCode;
 use danso_vocab::{Call, Outcome};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::process::{Child, ChildStdin, ChildStdout};

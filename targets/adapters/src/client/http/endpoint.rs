@@ -6,7 +6,7 @@ use std::sync::Arc;
 use danso_engine::target::answer;
 use danso_engine::target::refusal;
 use danso_engine::target::worker::WorkerHandle;
-use danso_vocab::stored::ErrorCode;
+use danso_vocab::error_code::ErrorCode;
 use danso_vocab::{Call, NodeId, Outcome, Process, Value};
 use reqwest::Request;
 use reqwest::header::{self, HeaderValue};

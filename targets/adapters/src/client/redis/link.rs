@@ -2,7 +2,7 @@
 
 use std::io::ErrorKind;
 
-use danso_vocab::stored::ErrorCode;
+use danso_vocab::error_code::ErrorCode;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, BufReader};
 
 use super::resp::{self, Reply, code, encode};

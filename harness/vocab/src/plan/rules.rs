@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::Value;
-use crate::codec::nanos;
+use crate::time::nanos;
 
 /// The settings of a test that both the run and its judge follow.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::codec::nanos;
+use crate::time::nanos;
 
 /// A run is judged against its request, of which the schedule may have only a part.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
