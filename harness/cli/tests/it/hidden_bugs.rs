@@ -28,12 +28,6 @@ impl Services {
     fn lacks_fault_of(&self, test: &str) -> bool {
         self.with("", &format!("plan {test}")).lacks_fault()
     }
-
-    /// Checks the last run as if an earlier release had planned it.
-    fn check_under_version_3(&self) -> Ran {
-        self.shell(r#"sed -i 's/"version": 5/"version": 3/' danso-runs/latest/plan.json"#).exits(0);
-        self.shell("$DANSO check danso-runs/latest --trust")
-    }
 }
 
 #[test]
@@ -150,7 +144,6 @@ fn a_refused_write_need_not_have_an_effect() {
     let (_turn, services) = (turn(), Services::new());
     let run = "run tags.toml --consistency last-write --seed 1";
     services.with("asks-view", run).exits(0);
-    assert_ne!(services.check_under_version_3().code, Some(0));
     services.with("ignores-untag", run).exits(1).says("wrong-final-state");
 }
 
@@ -164,7 +157,6 @@ fn eventual_consistency_needs_a_change_and_replicas_that_agree() {
     )
     .exits(2)
     .says("show the initial state");
-    services.check_under_version_3().exits(0);
     run("diverges", "tags.toml --seed 2877566557").exits(1).says(" differ: ");
 }
 

@@ -1,102 +1,104 @@
-//! The first release: programs written for it compile and work, and its files are read. `later` has
-//! the same for the other releases.
+//! The files that each release recorded with its own binary, by the script `released/record`.
 
-use crate::harness::{danso, project, results};
 use std::path::{Path, PathBuf};
 
-mod apps;
-mod hunts;
-mod later;
+use serde_json::Value;
+use tempfile::TempDir;
 
-/// Run folders that the first release recorded, with their verdicts, and what `danso check` counts.
-const RUNS: &[(&str, i32)] = &[
-    ("append", 0),
-    ("bank", 0),
-    ("crdt-set", 0),
-    ("lock", 0),
-    ("queue", 0),
-    ("saga", 0),
-    ("split-brain", 1),
-];
+use crate::harness::{danso, nightly, project, results, shell};
+
+mod apps;
+mod former_names;
+mod hunts;
+mod pins;
+mod plans;
+mod run_folders;
+
+/// The folders of the releases, oldest first. All but the first are named after their commits.
+const RELEASES: [&str; 7] =
+    ["runs", "61b86b71", "35cfd464", "82139489", "d3d07adc", "1d9f9a9b", "006362dd"];
+
+/// The first release whose runs made all of today's checks, and whose users' programs still work.
+const BASELINE: &str = "006362dd";
+
+/// The folder in which the files were recorded.
+const RECORDED_IN: &str = "/tmp/example";
 
 fn folder() -> PathBuf {
-    project().join("harness/cli/tests/it/released/runs")
+    project().join("harness/cli/tests/it/released")
 }
 
-/// A copy that may be written to.
-fn copy(run: &str, to: &Path) -> PathBuf {
-    let to = to.join(run);
-    std::fs::create_dir(&to).unwrap();
-    for file in std::fs::read_dir(folder().join(run)).unwrap() {
-        let file = file.unwrap();
-        std::fs::copy(file.path(), to.join(file.file_name())).unwrap();
+/// This release and the later ones.
+fn since(first: &str) -> Vec<&'static str> {
+    assert!(RELEASES.contains(&first), "{first} is not a release");
+    RELEASES.into_iter().skip_while(|release| *release != first).collect()
+}
+
+/// For slow tests: this release and the newest one, and in a nightly run those in between.
+fn sample_since(first: &str) -> Vec<&'static str> {
+    let all = since(first);
+    match all[..] {
+        [oldest, .., newest] if !nightly() => vec![oldest, newest],
+        _ => all,
     }
-    to
+}
+
+fn is_before(release: &str, other: &str) -> bool {
+    !since(other).contains(&release)
+}
+
+/// A copy of the files of a release and of the system that it tested.
+fn copy(release: &str) -> TempDir {
+    println!("release {release}");
+    let dir = tempfile::tempdir().unwrap();
+    let copy = format!("cp -R '{}'/{{{release},system}}/* .", folder().display());
+    let relocate = format!(r#"find . -name plan.json -exec sed -i "s,{RECORDED_IN},$PWD,g" {{}} +"#);
+    shell(dir.path(), &format!("{copy}; {relocate}")).exits(0);
+    dir
+}
+
+fn read_json(path: &Path) -> Value {
+    serde_json::from_slice(&std::fs::read(path).unwrap()).unwrap()
+}
+
+/// The elements of a list; none if the field is absent.
+fn items(list: &Value) -> impl Iterator<Item = &Value> {
+    list.as_array().into_iter().flatten()
+}
+
+fn exit_code(results: &Value) -> i32 {
+    ["valid", "invalid", "unknown"].iter().position(|it| results["verdict"] == *it).unwrap() as i32
+}
+
+/// What `danso plan --json` prints; `None` if this machine lacks one of the faults.
+fn planned(dir: &Path, args: &[&str]) -> Option<Value> {
+    let ran = danso(dir, &[&["plan", "--json"], args].concat());
+    (!ran.lacks_fault()).then(|| serde_json::from_str(&ran.exits(0).out).unwrap())
 }
 
 #[test]
-fn run_folders_of_the_first_release_are_read() {
-    let dir = tempfile::tempdir().unwrap();
-    for (name, code) in RUNS {
-        let run = copy(name, dir.path());
-        let stored = results(&run);
-        let checked = danso(dir.path(), &["check", name]);
-        checked.exits(*code);
-        for anomaly in stored["checkers"][0]["anomalies"].as_array().unwrap() {
-            checked.says(anomaly["name"].as_str().unwrap());
+fn the_version_is_that_of_the_changelog_and_of_no_earlier_release() {
+    let printed = danso(&project(), &["--version"]).out;
+    let version = printed.trim().strip_prefix("danso ").unwrap();
+    let changelog = std::fs::read_to_string(project().join("CHANGELOG.md")).unwrap();
+    assert_eq!(changelog.lines().find_map(|line| line.strip_prefix("## ")), Some(version));
+    for release in RELEASES {
+        let stored = results(&folder().join(release).join("append"));
+        let released = stored["environment"]["danso"].as_str().unwrap();
+        assert_ne!(released, version, "raise the version in Cargo.toml: {release} has this one");
+    }
+}
+
+/// Each release lists the fields that it added. The tests of `json` compare the output of the
+/// commands with the manual.
+#[test]
+fn json_fields_keep_their_names_and_types() {
+    for release in since("35cfd464") {
+        let added = std::fs::read_to_string(folder().join(release).join("json-fields.tsv"));
+        for line in added.unwrap().lines() {
+            let words: Vec<_> = line.split('\t').collect();
+            let field = (words[1].to_owned(), words[2].to_owned());
+            assert!(crate::json::table(words[0]).contains(&field), "{release}: {line}");
         }
-        danso(dir.path(), &["report", name]).exits(0);
-        let page = std::fs::read_to_string(run.join("report.html")).unwrap();
-        let reason = stored["reason"].as_str().unwrap().split('#').next().unwrap();
-        assert!(reason.split("; ").all(|property| page.contains(property)), "{name}");
     }
-    let shrunk = danso(dir.path(), &["shrink", "split-brain", "--out", "few.jsonl"]);
-    shrunk.exits(1).says("stale-read");
-    danso(dir.path(), &["replay", "append", "-n", "1"]).exits(0);
-    for (name, verdict) in [("append", "valid"), ("split-brain", "invalid")] {
-        let proof = format!("{name}/certificate.json");
-        danso(dir.path(), &["verify", &proof, name]).exits(0).says(verdict);
-    }
-}
-
-#[test]
-fn test_files_of_the_first_release_are_read() {
-    let dir = tempfile::tempdir().unwrap();
-    let run = copy("split-brain", dir.path());
-    danso(&run, &["plan", "test.toml"]).exits(0).says("partition");
-}
-
-#[test]
-fn a_seed_gives_the_plan_of_the_first_release() {
-    // Not `queue`: faults without times of their own are drawn differently now.
-    for (name, test) in [
-        ("append", "noop --workload append --time 300ms --rate 60 --seed 2 --faults none"),
-        ("bank", "two-phase --time 1s --rate 40 --seed 2 --faults none"),
-        // Its `settle` was the default then.
-        ("crdt-set", "crdt --time 1s --rate 40 --seed 2 --faults none --param settle=3000"),
-        ("lock", "lock --time 1s --rate 40 --seed 2 --faults none"),
-        ("saga", "saga --time 1s --rate 20 --seed 2 --faults none"),
-        ("split-brain", "test.toml --seed 1"),
-    ] {
-        let run = folder().join(name);
-        let stored = std::fs::read(run.join("plan.json")).unwrap();
-        let stored: serde_json::Value = serde_json::from_slice(&stored).unwrap();
-        let args: Vec<&str> = ["plan", "--json"].into_iter().chain(test.split(' ')).collect();
-        let mut plan: serde_json::Value =
-            serde_json::from_str(&danso(&run, &args).exits(0).out).unwrap();
-        // Workloads have more parameters now.
-        let params = plan["workload"]["params"].as_object_mut().unwrap();
-        params.retain(|name, _| stored["workload"]["params"].get(name).is_some());
-        plan["target"]["params"].as_object_mut().unwrap().remove("run rules").unwrap();
-        assert_eq!(plan, stored, "{name}");
-    }
-}
-
-#[test]
-fn a_certificate_of_a_run_begins_as_its_workload_does() {
-    let dir = tempfile::tempdir().unwrap();
-    copy("split-brain", dir.path());
-    let args = ["check", "split-brain", "--initial", "12", "--certificate", "proof.json"];
-    danso(dir.path(), &args).exits(254).says("--initial needs --model");
-    assert!(!dir.path().join("proof.json").exists());
 }

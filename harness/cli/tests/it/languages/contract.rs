@@ -8,7 +8,7 @@ use danso::vocab::Verdict;
 use danso_testing::retry;
 
 use super::{build_java, fixture, new_app};
-use crate::harness::{danso, has_programs, project, shell, turn};
+use crate::harness::{danso, shell, turn};
 
 /// A misbehaviour of `contract/service.py`, an exit code, and a part of the output.
 type Case = (&'static str, i32, &'static str);
@@ -22,15 +22,6 @@ const CASES: [Case; 8] = [
     ("lock", 1, "no-recovery"),
     ("pool", 2, "recovered only in part"),
     ("unreadable", 2, "bad-response"),
-];
-
-/// Those of a client that does not say what its errors mean.
-const UNCLASSIFIED: [Case; 5] = [
-    ("none", 0, "valid"),
-    ("error", 2, "expect.refusals"),
-    ("lock", 2, "expect.refusals"),
-    ("pool", 2, "expect.refusals"),
-    ("unreadable", 2, "expect.refusals"),
 ];
 
 /// The runs mostly wait for their deadlines.
@@ -148,15 +139,4 @@ fn rust() {
         names.dedup();
         (Some(code), format!("{} {names:?}: {}", report.verdict(), report.reason()))
     });
-}
-
-#[test]
-fn a_released_adapter_gives_unknown() {
-    if !has_programs(&["go"]) {
-        return;
-    }
-    let dir = tempfile::tempdir().unwrap();
-    let released = project().join("harness/cli/tests/it/released/1d9f9a9b/apps/go");
-    shell(dir.path(), &format!("cp -r '{}'/* .; go build -o app", released.display())).exits(0);
-    passes(dir.path(), GO, &UNCLASSIFIED);
 }

@@ -1,13 +1,14 @@
-//! The shards, regression tests and merged corpus of each release since d3d07adc.
+//! Stored corpora, and the shards and regression tests of each release since d3d07adc.
 
 use std::path::Path;
 
 use serde_json::{Value, json};
 
-use super::later::{copy, read_json};
+use super::{copy, read_json, sample_since, since};
 use crate::harness::{conclusive, danso, shell, turn};
 
-const RELEASES: [&str; 2] = ["d3d07adc", "1d9f9a9b"];
+/// The call of the shop in the stored `calls-corpus`.
+const PAYMENT: &str = "shop -> payments POST /charges";
 
 /// The call at which both recorded shards found a new bug, and the test that the first one wrote.
 const CALL: &str = "shop -> bank POST /points";
@@ -15,8 +16,7 @@ const TEST_OF_CALL: &str = "nights/shop-check-violated.toml";
 
 #[test]
 fn stored_shards_are_merged() {
-    for release in RELEASES {
-        println!("{release}");
+    for release in since("d3d07adc") {
         let dir = copy(release);
         let dir = dir.path();
         danso(dir, &["report", "shards"]).exits(1);
@@ -56,9 +56,9 @@ fn tolerate(dir: &Path, test: &str, hunted: &str, corpus: &str) {
 
 #[test]
 fn a_shrunk_test_shows_its_bug_and_passes_with_the_fix() {
-    for release in RELEASES {
-        println!("{release}");
+    for release in sample_since("d3d07adc") {
         let (_turn, dir, test) = (turn(), copy(release), "memory-shrunk.toml");
+        danso(dir.path(), &["migrate", test]).exits(0);
         conclusive(|| danso(dir.path(), &["run", test, "--set", "target.env.MODE=durable"]))
             .exits(0);
         tolerate(dir.path(), test, "memory.toml", "new-corpus");
@@ -67,9 +67,9 @@ fn a_shrunk_test_shows_its_bug_and_passes_with_the_fix() {
 
 #[test]
 fn the_test_of_a_pair_shows_its_bug_and_passes_with_the_fix() {
-    for release in RELEASES {
-        println!("{release}");
+    for release in sample_since("d3d07adc") {
         let (_turn, dir, test) = (turn(), copy(release), "account-deposit-deposit.toml");
+        danso(dir.path(), &["migrate", test]).exits(0);
         danso(dir.path(), &["run", test, "--set", "target.env.MODE=lock"]).exits(0);
         tolerate(dir.path(), test, "account.toml", "pairs-corpus");
     }
@@ -77,10 +77,10 @@ fn the_test_of_a_pair_shows_its_bug_and_passes_with_the_fix() {
 
 #[test]
 fn a_hunt_continues_with_the_test_and_the_merged_corpus_of_shards() {
-    for release in RELEASES {
-        println!("{release}");
+    for release in sample_since("d3d07adc") {
         let (_turn, dir) = (turn(), copy(release));
         let dir = dir.path();
+        danso(dir, &["migrate", "nights"]).exits(0);
         if danso(dir, &["plan", TEST_OF_CALL]).lacks_fault() {
             return;
         }
@@ -99,5 +99,42 @@ fn a_hunt_continues_with_the_test_and_the_merged_corpus_of_shards() {
             assert!(schedules.iter().any(|it| it["hash"] == index["schedules"][0]["hash"]));
             assert_eq!(experiments(&merged), experiments(index));
         }
+    }
+}
+
+#[test]
+fn a_hunt_continues_from_a_stored_corpus() {
+    for release in since("61b86b71") {
+        let (_turn, dir) = (turn(), copy(release));
+        let known = || {
+            let corpus = read_json(&dir.path().join("corpus/probe/corpus.json"));
+            corpus["behaviours"].as_object().unwrap().clone()
+        };
+        let before = known();
+        let hunt = "hunt probe --faults kill,pause --time 2s --rate 20 --budget 3s --corpus corpus";
+        let hunt = format!("DANSO_LOAD_OPS=30 $DANSO {hunt} --seed 3");
+        conclusive(|| shell(dir.path(), &hunt)).exits(0);
+        let after = known();
+        assert!(!before.is_empty() && before.keys().all(|point| after.contains_key(point)));
+    }
+}
+
+#[test]
+fn a_hunt_keeps_the_calls_of_a_stored_corpus() {
+    for release in sample_since("82139489") {
+        let (_turn, dir) = (turn(), copy(release));
+        let corpus = || read_json(&dir.path().join("calls-corpus/fixed/corpus.json"));
+        let before = corpus();
+        let hunt =
+            "$DANSO hunt calls/fixed.toml --budget 20s --jobs 1 --corpus calls-corpus --seed 3";
+        let ran = conclusive(|| shell(dir.path(), hunt));
+        if ran.lacks_fault() {
+            return;
+        }
+        ran.exits(0);
+        let after = corpus();
+        let [before, after] = [&before, &after].map(|it| &it["crash_points"]["shop"][PAYMENT]);
+        assert!(before["call"]["has-effect"] == true && after["call"]["has-effect"] == true);
+        assert!(after["runs"].as_u64() > before["runs"].as_u64(), "{after}");
     }
 }
