@@ -14,7 +14,7 @@ mod tests {
     #[test]
     fn the_tests_of_releases_are_not_released_files() {
         assert!(is_released("harness/cli/tests/it/released/1d9f9a9b/apps/rust/sums.rs"));
-        assert!(!is_released("harness/cli/tests/it/released/later.rs"));
+        assert!(!is_released("harness/cli/tests/it/released/plans.rs"));
         assert!(!is_released("harness/cli/tests/it/released/system/store.toml"));
     }
 }

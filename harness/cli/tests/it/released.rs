@@ -52,7 +52,8 @@ fn copy(release: &str) -> TempDir {
     println!("release {release}");
     let dir = tempfile::tempdir().unwrap();
     let copy = format!("cp -R '{}'/{{{release},system}}/* .", folder().display());
-    let relocate = format!(r#"find . -name plan.json -exec sed -i "s,{RECORDED_IN},$PWD,g" {{}} +"#);
+    let relocate =
+        format!(r#"find . -name plan.json -exec sed -i "s,{RECORDED_IN},$PWD,g" {{}} +"#);
     shell(dir.path(), &format!("{copy}; {relocate}")).exits(0);
     dir
 }

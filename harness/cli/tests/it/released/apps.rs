@@ -22,8 +22,7 @@ fn assert_runs_keep_verdicts(release: &str, project: &Path) {
     }
 }
 
-/// Runs the project's own `test` command, which also builds it. Then checks its stored runs, and
-/// finds its bug.
+/// Runs the project's own `test` command, which also builds it. Then finds its bug.
 fn assert_project_works(project: &Path, test: &str) {
     // On a busy machine, a short fault may meet no request.
     let tested = retry(3, |_| match shell(project, test) {
@@ -31,7 +30,6 @@ fn assert_project_works(project: &Path, test: &str) {
         ran => Ok(ran),
     });
     tested.exits(0);
-    assert_runs_keep_verdicts(BASELINE, project);
     let with_bug = "$DANSO run seats.toml --time 3s --faults none --set target.env.BUG=race";
     finds_bug(3, |seed| shell(project, &format!("{with_bug} --seed {seed}"))).says("held");
 }
@@ -47,7 +45,9 @@ fn link_node_modules(project: &Path) -> bool {
 #[test]
 fn a_python_project_works() {
     let (_turn, dir) = (turn(), copy(BASELINE));
-    assert_project_works(&dir.path().join("apps/python"), "$DANSO run seats.toml --time 5s");
+    let project = dir.path().join("apps/python");
+    assert_project_works(&project, "$DANSO run seats.toml --time 5s");
+    assert_runs_keep_verdicts(BASELINE, &project);
 }
 
 #[test]

@@ -165,7 +165,8 @@ fn certificates_are_verified() {
         let other = if release == RELEASES[0] { "split-brain" } else { "rate" };
         for name in ["append", other] {
             let stored = results(&dir.path().join(name));
-            let verified = danso(dir.path(), &["verify", &format!("{name}/certificate.json"), name]);
+            let verified =
+                danso(dir.path(), &["verify", &format!("{name}/certificate.json"), name]);
             verified.exits(0).says(stored["verdict"].as_str().unwrap());
         }
     }
