@@ -17,7 +17,6 @@
 //! **Values.** Worker *w* of *n* writes *w*, *w* + *n*, *w* + 2*n*…, each to the resource with the
 //! same name as its lock.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use danso_checkers::locks::LeaseLock;

@@ -15,62 +15,31 @@ mod testing;
 pub use commands::{main, main_with_manual};
 pub use testing::{Error, Load, Report, Subject, Test};
 
+// The API is what `docs/guides/rust.md` shows, and what its signatures need.
+
 /// [`Target`](target::Target): the definition of one kind of system; [`Client`](target::Client): one
 /// connection to it.
 pub mod target {
     pub use danso_engine::target::refusal::rule_out as report_outage;
     pub use danso_engine::target::{
-        Client, Connect, Destination, Fut, Member, NodeCommand, NodeError, Printed, RunNode,
-        Startup, StopPolicy, Target,
+        Client, Destination, Fut, Member, NodeCommand, Printed, Startup, Target,
     };
 }
 
-// The exports are listed, so that what danso's crates offer each other is not released by accident.
-
-/// The data types: histories, models, faults, plans and verdicts, and their stored formats.
+/// The data types of models, generators and checkers.
 pub mod vocab {
+    pub use danso_vocab::evidence::Mark;
     pub use danso_vocab::{
-        Access, Anomaly, AnyOf, Call, Certificate, Checker, DataFlow, Event, Evidence, Fault,
-        FaultId, Figure, Finding, Generator, History, HistoryBuilder, IllFormed, Injection,
-        IsolationLevel, IsolationLevels, LevelStatus, Limits, LiveChecker, LiveViolation, Marks,
-        Model, Name, NodeId, Nodes, Nondeterministic, Note, Op, OpId, OpSpec, Outcome, ParamError,
-        ParamSpec, Params, Parts, Plan, Process, Progress, RegisterAccess, Ret, Rng, Schedule,
-        Start, Status, Step, Stop, Ties, Time, Timestamp, Unit, UnknownCause, Value, Verdict,
-        Wording, WorkerInfo, Workload, call, certificate, checker, event, fault, figure, generator,
-        history, isolation, model, plan, point, results, rng, suggest, time, traffic, value,
-        verdict, warning, workload,
+        Access, Anomaly, AnyOf, Call, Checker, DataFlow, Evidence, Finding, Generator, History,
+        Limits, Model, Name, NodeId, Nondeterministic, Op, OpId, OpSpec, Outcome, ParamError,
+        ParamSpec, Params, Parts, Process, RegisterAccess, Ret, Rng, Status, Step, Stop, Time,
+        Unit, Value, Verdict, WorkerInfo, Workload,
     };
-    #[doc(hidden)]
-    pub use danso_vocab::{fuzz, live};
-
-    /// Stored formats, and the readers of histories.
-    pub mod codec {
-        pub use danso_import::{history, jsonl};
-        pub use danso_vocab::codec::{
-            FORMAT, ReadError, call_row, calls, certificate, json, mark, plan, results, saga_row,
-            traffic,
-        };
-    }
 }
 
-/// The checkers and models that decide whether a history keeps a guarantee.
+/// The built-in checkers: [`find`](checkers::find) knows the names of `danso list checkers`.
 pub mod checkers {
-    pub use danso_checkers::{
-        AnyChecker, CHECKERS, CheckerSpec, accounting, checks, consistency, delivery, eventual,
-        find, hash_chain, isolation, kafka, late, lease, linearizable, list_append, locks, models,
-        registry, saga, shrink, ties, verify, watch,
-    };
-}
-
-/// The bundled workloads, and the generators from which others are built.
-pub mod workloads {
-    pub use danso_workloads::{
-        UsedKeys, WORKLOADS, append, bank, batch, broadcast, cache, closing, counter, crdt_counter,
-        crdt_set, custom, echo, files, find, g_set, generators, is_optional, kafka, late, leader,
-        lease, ledger, lock, long_fork, mix_without, phantom, promises_final_reads, queue,
-        register, saga, saga_orders, set, shop, stored_params, txn_list_append, txn_rw_register,
-        unique_ids, watch, write_skew,
-    };
+    pub use danso_checkers::{AnyChecker, CheckerSpec, find, linearizable, models, saga};
 }
 
 /// The items needed to write workloads, models, clients and targets.

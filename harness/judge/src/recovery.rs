@@ -7,7 +7,7 @@ use danso_record::errors::is_refusal;
 use danso_record::notes::Phase;
 use danso_record::notes::recovery::{Attempts, QuietPeriod, Recovery, Reliability};
 use danso_vocab::plan::IdleTime;
-use danso_vocab::{FaultId, Op, Value};
+use danso_vocab::{FaultId, Op, Plan, Value};
 
 use super::case::Case;
 use super::errors::quoted_counts;

@@ -14,7 +14,7 @@ use super::{recovery, serving};
 /// Adds the statistics, and remarks on what a valid run has hardly tested.
 pub(crate) fn measure(mut finding: Finding, case: Case<'_>) -> Finding {
     let Case { history, plan, ops, faults, .. } = case;
-    let overlap = Overlap::new(history, plan.map(|plan| &**plan), ops);
+    let overlap = Overlap::new(history, plan, ops);
     let name = if ops.is_empty() { stat::OVERLAPPED } else { stat::OVERLAPPED_WRITE };
     finding = finding.stat(name, overlap.overlapping).stat(stat::SUCCEEDED, overlap.succeeded);
     let Some(plan) = plan else { return finding };

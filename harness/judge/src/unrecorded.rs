@@ -8,7 +8,7 @@ use danso_record::{Finding, Judgement};
 use danso_vocab::plan::Observation;
 use danso_vocab::scenario::Scenario;
 use danso_vocab::words::joined;
-use danso_vocab::{Plan, Verdict};
+use danso_vocab::{Name, Plan, Verdict};
 
 use crate::case::Case;
 use crate::plan::closing;
@@ -93,12 +93,12 @@ pub(crate) fn is_blind(case: Case<'_>, rule: &str) -> bool {
 
 /// Restores the `stored` anomalies of a run that the rules can no longer confirm because evidence is
 /// missing. Checkers that are `undecided` on their own, or that now find the history valid, stay so.
-pub fn keep_anomalies(judgement: &mut Judgement, stored: &Judgement, undecided: &[String]) {
+pub fn keep_anomalies(judgement: &mut Judgement, stored: &Judgement, undecided: &[Name]) {
     if judgement.doubts.iter().all(|doubt| doubt.rule != RULE) {
         return;
     }
     let is_retracted = |finding: &&mut Finding| {
-        finding.verdict == Verdict::Unknown && !undecided.iter().any(|it| *it == finding.checker)
+        finding.verdict == Verdict::Unknown && !undecided.contains(&finding.checker)
     };
     for finding in judgement.findings.iter_mut().filter(is_retracted) {
         let mut invalid = stored.findings.iter().filter(|it| it.verdict == Verdict::Invalid);
@@ -150,10 +150,10 @@ mod tests {
 
     #[test]
     fn a_stored_anomaly_is_kept_only_if_a_rule_retracts_it_for_missing_evidence() {
-        let anomaly = Anomaly { name: "lost-write".into(), ..Anomaly::default() };
+        let anomaly = Anomaly::new("lost-write", "7 is lost");
         let findings = vec![Finding::invalid("linearizable", vec![anomaly])];
         let stored = Judgement { verdict: Verdict::Invalid, findings, ..Judgement::default() };
-        let verdict = |mut today: Judgement, is_retracted: bool, undecided: &[String]| {
+        let verdict = |mut today: Judgement, is_retracted: bool, undecided: &[Name]| {
             if is_retracted {
                 today.findings[0].retract("it may only be late".to_owned());
                 today.verdict = Verdict::Unknown;

@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 use danso_import::history::{self, Options};
 use danso_record::Judgement;
 use danso_record::results::{ResultsError, write};
-use danso_vocab::codec;
 use serde_json::{Value, json};
 
 /// The folders below `folder` that have results.
@@ -117,7 +116,7 @@ fn the_first_releases_get_their_subjects_and_failures_from_the_history() {
         stored["environment"]["danso"] = "0.1.1".into();
         let mut judgement = read(&stored).unwrap();
         let file = |name| fs::read(run.join(name)).unwrap();
-        let plan = codec::plan::read(&file("plan.json")).unwrap();
+        let plan = danso_migrate::plan(&file("plan.json")).unwrap();
         let history =
             history::read(&file("history.jsonl")[..], &Options::default()).unwrap().history;
         danso_migrate::complete(&history, &plan, &mut judgement);

@@ -154,6 +154,12 @@ impl Judgement {
         self.findings.iter_mut().flat_map(|finding| &mut finding.anomalies)
     }
 
+    /// The release that gave it, as inert text, unless that is this one.
+    pub fn other_release(&self) -> Option<String> {
+        let is_other = !self.release.is_empty() && self.release != env!("CARGO_PKG_VERSION");
+        is_other.then(|| crate::inert::brief(&self.release, 40))
+    }
+
     /// The first of the most serious doubts.
     pub fn worst_doubt(&self) -> Option<&Doubt> {
         self.doubts.iter().rev().max_by_key(|doubt| doubt.cause)

@@ -16,7 +16,7 @@ pub mod unrecorded;
 
 use anyhow::Context;
 use danso_record::Judgement;
-use danso_vocab::Params;
+use danso_vocab::{Params, Verdict};
 
 use self::budget::Budget;
 use self::load::Loaded;
@@ -39,9 +39,14 @@ pub(crate) fn check_run(
         uncompared::mark_built_in(&loaded.history, &own, &mut findings);
     }
     let plan = loaded.plan.as_ref();
+    let undecided = findings.iter().filter(|finding| finding.verdict == Verdict::Unknown);
+    let undecided: Vec<_> = undecided.map(|finding| finding.checker.clone()).collect();
     let mut judgement =
         danso_judge::judge(&loaded.history, plan, &workload.ops, findings, interrupted);
     calls::add_diagrams(loaded, &mut judgement);
+    if let Some(stored) = &loaded.judgement {
+        danso_judge::keep_anomalies(&mut judgement, stored, &undecided);
+    }
     Judgement { levels, ..judgement }
 }
 

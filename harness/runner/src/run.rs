@@ -8,6 +8,7 @@ pub mod launch;
 pub mod live_check;
 mod log;
 pub mod outcome;
+mod recording;
 pub mod repeat;
 pub mod run_lock;
 mod run_name;

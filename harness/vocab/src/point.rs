@@ -14,7 +14,7 @@ use std::str::FromStr;
 pub use self::calls::{Effects, LoggedCall, Message};
 pub use self::name::normalize;
 pub use self::table::{PointRow, PointTable, Sample};
-use crate::{Plan, Value, suggest};
+use crate::suggest;
 
 /// The note with the [`PointTable`] of a run.
 pub const POINTS: &str = "points";
@@ -30,17 +30,6 @@ pub const PEER: &str = "peer";
 pub const CLIENTS: &str = "clients";
 /// Separates the roles of a request.
 const ARROW: &str = " -> ";
-
-/// Makes a run of `plan` record its points.
-pub fn record(plan: &mut Plan) {
-    plan.target.options.insert(OPTION.to_owned(), true.into());
-}
-
-/// Whether a run of `plan` records its points: on request, or because a fault begins at one.
-pub fn are_recorded(plan: &Plan) -> bool {
-    plan.target.options.get(OPTION) == Some(&Value::Bool(true))
-        || plan.schedule.injections.iter().any(|i| i.fault.args.get(ARG).is_some())
-}
 
 /// A kind of system call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]

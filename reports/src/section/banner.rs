@@ -133,6 +133,12 @@ pub(crate) fn render(record: &Record<'_>, explanation: Option<&Explanation>) -> 
                         None => p .reason { (link::prose(record, &reason(judgement, state))) },
                     }
                     @if let Some(note) = note(record, state) { p .note { (note) } }
+                    @if let Some(release) = judgement.other_release() {
+                        p .note {
+                            "This is the stored verdict of danso " (release) ". "
+                            code { "danso check" } " judges the run by today's rules."
+                        }
+                    }
                     @for warning in warning::all(record.history).iter().take(MAX_WARNINGS) {
                         p .warning { "Warning: " (inert::clip(warning, 1200)) }
                     }

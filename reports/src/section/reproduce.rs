@@ -8,7 +8,7 @@ use danso_record::{NodeNames, Record, inert};
 use danso_vocab::plan::{ChosenSettings, InspectionRequest};
 use danso_vocab::time::human;
 use danso_vocab::words::counted;
-use danso_vocab::{Fault, Injection, Plan, Start, Value};
+use danso_vocab::{Injection, Plan, Start, Value};
 use maud::{Html, html};
 
 use crate::layout::{pairs, scroller};

@@ -95,7 +95,7 @@ fn names_and_comments_have_no_more_banned_words() {
 
 /// The code that may search messages, and whose messages these are.
 const MESSAGE_READERS: &[(&str, &str)] = &[
-    ("harness/vocab/src/stored/", "the marks in stored files"),
+    ("harness/vocab/src/error_code.rs", "the codes of errors in histories"),
     ("workloads/src/optional.rs", "the released mark of a user's optional operation"),
     ("harness/migrate/src/results", "the results of earlier releases"),
     ("harness/record/src/notes/fault.rs", "the mark of an assumed effect in a stored note"),

@@ -165,6 +165,7 @@ const PURE: &[&str] = &[
     "danso-workloads",
     "danso-reports",
     "danso-judge",
+    "danso-migrate",
 ];
 
 /// The maximum number of lines of a source file. A table or a test may be long, a concept may not.

@@ -1,5 +1,6 @@
 //! Tests a system from Rust. In your own project, all functions except `main` are `#[test]`s.
 
+mod checker;
 mod client;
 mod model;
 mod target;
@@ -29,7 +30,7 @@ pub(crate) fn forgets_when_killed() -> Result<(), danso::Error> {
     let test = Test::new(Arc::new(target::Sumd), &SUMS).nodes(1).network("none").faults("kill");
     // Each kill leaves up to one unknown outcome for each client, and each doubles the search.
     let test = test.processes(2).rate(200).time(Duration::from_secs(5));
-    test.run()?.assert_finds("non-linearizable");
+    test.run()?.assert_finds("non-linearizable").assert_finds("shrinking-sum");
     Ok(())
 }
 

@@ -2,6 +2,7 @@
 
 use danso::prelude::*;
 
+use super::checker::NeverShrinks;
 use super::model::Sum;
 
 pub(crate) const SUMS: Workload = Workload {
@@ -14,7 +15,7 @@ pub(crate) const SUMS: Workload = Workload {
     params: &[],
     generator: |_, _| Ok(Box::new(calls([(2, add), (1, read)]))),
     closing: |_, _| Ok(Box::new(draw(read).limit(1))),
-    checkers: |_| vec![linearizable(Sum)],
+    checkers: |_| vec![linearizable(Sum), Box::new(NeverShrinks)],
 };
 
 fn add(rng: &mut Rng) -> Call {

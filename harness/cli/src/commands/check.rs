@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueEnum};
 use danso_checkers::linearizable::Algorithm;
-use danso_record::Judgement;
 use danso_record::judgement::Doubt;
+use danso_record::{Judgement, inert};
 use danso_runner::check::budget::Budget;
 use danso_runner::check::load::{self, Loaded};
 use danso_runner::check::model::{self, SelectedChecker, change_params};
@@ -183,6 +183,7 @@ fn check_one(
     });
     let mut judgement = judgement?;
     complete(&mut judgement, &loaded);
+    loaded.notices.extend(other_stored_verdict(&loaded, &judgement));
     if is_open && loaded.plan.is_none() {
         loaded.notices.extend(began_with(&loaded.history, &judgement));
     }
@@ -265,6 +266,17 @@ fn judge_by_model(
 
 fn judge_findings(loaded: &Loaded, findings: Vec<Finding>) -> Judgement {
     danso_judge::judge(&loaded.history, loaded.plan.as_ref(), &[], findings, None)
+}
+
+/// Names the verdict that a run has stored, if it is another one.
+fn other_stored_verdict(loaded: &Loaded, judgement: &Judgement) -> Option<String> {
+    let stored = loaded.judgement.as_ref().filter(|stored| stored.verdict != judgement.verdict)?;
+    let release = inert::brief(&stored.release, 40);
+    let replay = shell::quote(["danso", "replay", &loaded.name]);
+    Some(format!(
+        "the stored verdict is {}, by danso {release}, but this check gives {}; `{replay}` runs it again",
+        stored.verdict, judgement.verdict
+    ))
 }
 
 /// Adds the command line, the machine and the explanations.

@@ -2,15 +2,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
+use std::path::Path;
 use std::time::Duration;
 
 use clap::Args;
 use danso_judge::plan::table_of;
 use danso_record::trigger;
+use danso_runner::common::error::usage;
 use danso_runner::common::toml::as_toml;
+use danso_runner::plan::options::TestOptions;
 use danso_runner::plan::spec::Spec;
 use danso_runner::plan::{headline, lookup, planner};
-use danso_vocab::plan::InspectionRequest;
+use danso_vocab::plan::{IdleTime, InspectionRequest};
 use danso_vocab::{Fault, NodeId, Nodes, Plan, Start, Value, codec};
 
 use crate::commands::args::TestArgs;
@@ -28,9 +31,7 @@ pub(crate) struct PlanArgs {
 
 /// Prints a plan.
 pub(crate) fn plan(args: &PlanArgs) -> anyhow::Result<Exit> {
-    let spec = Spec::from_options(&args.test.options())?;
-    let seed = planner::seed_or_random(spec.seed)?;
-    let plan = planner::draw(&spec, seed)?;
+    let (plan, _) = requested(&args.test.options())?;
     if args.json {
         std::io::stdout().write_all(&codec::plan::write(&plan))?;
     } else {
@@ -52,6 +53,30 @@ pub(crate) fn plan(args: &PlanArgs) -> anyhow::Result<Exit> {
         }
     }
     Ok(Exit::Valid)
+}
+
+/// The requested plan: drawn, or read from a plan.json. Also the places of its operations.
+pub(crate) fn requested(args: &TestOptions) -> anyhow::Result<(Plan, Vec<(String, String)>)> {
+    if Path::new(&args.test).extension().is_some_and(|e| e.eq_ignore_ascii_case("json")) {
+        let only_file = TestOptions { test: args.test.clone(), ..TestOptions::default() };
+        let waits =
+            *args == TestOptions { set: vec!["skip-idle=wait".to_owned()], ..only_file.clone() };
+        if *args != only_file && !waits {
+            return Err(usage("a plan.json is complete: it takes no further settings"));
+        }
+        let bytes = std::fs::read(&args.test).map_err(|e| usage(format!("{}: {e}", args.test)))?;
+        let mut plan =
+            danso_migrate::plan(&bytes).map_err(|e| usage(format!("{}: {e}", args.test)))?;
+        if waits {
+            plan.rules.idle_time = IdleTime::Awaited;
+        }
+        return Ok((plan, Vec::new()));
+    }
+    let spec = Spec::from_options(args)?;
+    let seed = planner::seed_or_random(spec.seed)?;
+    let plan = planner::draw(&spec, seed)?;
+    let places = spec.places_of_operations(&plan);
+    Ok((plan, places))
 }
 
 /// The table that describes the workload, if one does, with a line for each operation.

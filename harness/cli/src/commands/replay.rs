@@ -57,6 +57,9 @@ pub(crate) fn replay(args: &ReplayArgs) -> anyhow::Result<Exit> {
     if !args.json {
         say!("{}", headline(&plan));
         say!("{}", before(original.as_ref(), &wanted));
+        if let Some(note) = stored::rules_note(&plan) {
+            say!("{note}");
+        }
     }
     let interrupt = signals::listen()?;
     let out = stored::repeats_folder(&args.out, "replay", &plan);

@@ -65,7 +65,12 @@ fn of_run(run: &Path, args: &ReportArgs) -> anyhow::Result<Exit> {
         say!("note: {notice}");
     }
     let mut judgement = match &loaded.judgement {
-        Some(judgement) => judgement.clone(),
+        Some(judgement) => {
+            if let Some(release) = judgement.other_release() {
+                say!("note: {}, the stored verdict of danso {release}", judgement.verdict);
+            }
+            judgement.clone()
+        }
         None => {
             let budget = Budget::with_defaults(&Terminal);
             let judgement = recheck_run(&loaded, &budget, Trust::from_flag(args.trust))?;

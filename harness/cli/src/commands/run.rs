@@ -1,6 +1,6 @@
 //! `danso run`: start a cluster, run clients, inject faults, heal, check, report.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use clap::Args;
 use danso_engine::record::run_dir::RunDir;
@@ -10,21 +10,19 @@ use danso_record::notes::FailedRehearsal;
 use danso_runner::common::error::usage;
 use danso_runner::common::observer::Observer;
 use danso_runner::common::shell;
-use danso_runner::plan::options::TestOptions;
+use danso_runner::plan::headline;
 use danso_runner::plan::parts::Parts;
-use danso_runner::plan::spec::{Spec, is_test_file};
-use danso_runner::plan::{headline, planner};
+use danso_runner::plan::spec::is_test_file;
 use danso_runner::run::junit;
 use danso_runner::run::launch::{FinishedRun, Launch};
 use danso_runner::run::live_check::LiveCheck;
 use danso_sandbox::network::{self, Ability, Choice};
-use danso_vocab::plan::IdleTime;
-use danso_vocab::point::{self, PointTable};
-use danso_vocab::{NodeId, Plan, Verdict, codec};
+use danso_vocab::point::PointTable;
+use danso_vocab::{NodeId, Plan, Verdict};
 
 use crate::commands::args::{LimitArgs, TestArgs};
 use crate::commands::exit::Exit;
-use crate::commands::{command_line, signals};
+use crate::commands::{command_line, plan, signals};
 use crate::terminal::{Terminal, github, json, points, say, summary};
 
 #[derive(Args, Clone, Default)]
@@ -65,9 +63,9 @@ pub(crate) struct RunArgs {
 /// Runs a test.
 pub(crate) fn run(args: &RunArgs) -> anyhow::Result<Exit> {
     let budget = args.limits.budget()?;
-    let (mut plan, places) = plan(&args.test.options())?;
+    let (mut plan, places) = plan::requested(&args.test.options())?;
     if args.points {
-        point::record(&mut plan);
+        plan.records_points = true;
     }
     let parts = Parts::new(&plan)?;
     say!("{}", headline(&plan));
@@ -171,30 +169,6 @@ fn discard_data(run_dir: &RunDir, plan: &Plan) {
             _ => {}
         }
     }
-}
-
-/// The requested plan: drawn, or read from a plan.json. Also the places of its operations.
-fn plan(args: &TestOptions) -> anyhow::Result<(Plan, Vec<(String, String)>)> {
-    if Path::new(&args.test).extension().is_some_and(|e| e.eq_ignore_ascii_case("json")) {
-        let only_file = TestOptions { test: args.test.clone(), ..TestOptions::default() };
-        let waits =
-            *args == TestOptions { set: vec!["skip-idle=wait".to_owned()], ..only_file.clone() };
-        if *args != only_file && !waits {
-            return Err(usage("a plan.json is complete: it takes no further settings"));
-        }
-        let bytes = std::fs::read(&args.test).map_err(|e| usage(format!("{}: {e}", args.test)))?;
-        let mut plan =
-            danso_migrate::plan(&bytes).map_err(|e| usage(format!("{}: {e}", args.test)))?;
-        if waits {
-            plan.rules.idle_time = IdleTime::Awaited;
-        }
-        return Ok((plan, Vec::new()));
-    }
-    let spec = Spec::from_options(args)?;
-    let seed = planner::seed_or_random(spec.seed)?;
-    let plan = planner::draw(&spec, seed)?;
-    let places = spec.places_of_operations(&plan);
-    Ok((plan, places))
 }
 
 /// The command that reproduces the run.

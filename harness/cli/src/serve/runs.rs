@@ -9,7 +9,7 @@ use std::time::{Duration, SystemTime};
 use danso_record::Judgement;
 use danso_reports::browse::{Listed, Run, State};
 use danso_runner::run::run_lock;
-use danso_vocab::codec::{self, json};
+use danso_vocab::codec::json;
 use danso_vocab::{Plan, Timestamp};
 
 use super::root::{Entry, Found, RelativePath, Root, entries};

@@ -6,7 +6,7 @@ use danso_reports::suite::{Outcome, Try};
 use danso_runner::common::error::ERROR_LABEL;
 use danso_runner::run::child::ChildResult;
 use danso_runner::run::outcome::{anomalies, judged};
-use danso_vocab::{Verdict, codec};
+use danso_vocab::Verdict;
 
 /// The record of a try, from the result of its child; `root` is the folder of the suite.
 pub(super) fn tried(ended: &ChildResult, root: &Path) -> Try {

@@ -187,10 +187,11 @@ fn tries(
             Some(_) => hunts::run(&spec, &case.args, store.root(), interrupt)?,
             None => {
                 let ended = child::run(&spec, interrupt)?;
-                let facts = ended.judgement.as_ref().map(Judgement::facts);
-                if let Some(warnings) = facts.and_then(|facts| facts.warnings) {
+                if let Some(Judgement { warnings, .. }) = &ended.judgement
+                    && !warnings.is_empty()
+                {
                     // The receiver outlives all threads.
-                    let _ = sender.send(WorkerEvent::Warned(i, warnings));
+                    let _ = sender.send(WorkerEvent::Warned(i, warnings.join("; ")));
                 }
                 outcome::tried(&ended, store.root())
             }

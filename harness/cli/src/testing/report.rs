@@ -1,9 +1,10 @@
 //! [`Report`]: the result of a [`Test`](super::Test).
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use danso_runner::run::launch::FinishedRun;
-use danso_vocab::{Anomaly, Verdict};
+use danso_vocab::{Name, Verdict};
 
 /// The result of a test. The complete data, with the history and a page to read, is in
 /// [`Report::path`].
@@ -14,7 +15,7 @@ pub struct Report {
     seed: u64,
     verdict: Verdict,
     reason: String,
-    anomalies: Vec<Anomaly>,
+    anomalies: BTreeSet<Name>,
     reproduce: String,
     explanation: Vec<String>,
     folder: PathBuf,
@@ -35,7 +36,7 @@ impl Report {
             name,
             seed,
             verdict: ended.judgement.verdict,
-            anomalies: ended.judgement.anomalies().cloned().collect(),
+            anomalies: ended.judgement.anomalies().map(|it| it.name.clone()).collect(),
             reason: ended.judgement.reason,
             reproduce: ended.judgement.reproduce,
             explanation: ended
@@ -62,9 +63,9 @@ impl Report {
         &self.reason
     }
 
-    /// The anomalies that were found, with their evidence.
-    pub fn anomalies(&self) -> &[Anomaly] {
-        &self.anomalies
+    /// The names of the anomalies found, each once.
+    pub fn anomalies(&self) -> Vec<&str> {
+        self.anomalies.iter().map(|name| &**name).collect()
     }
 
     /// The seed of every random choice.
@@ -99,9 +100,7 @@ impl Report {
     /// Panics unless this anomaly was found, as with a planted bug.
     #[track_caller]
     pub fn assert_finds(&self, anomaly: &str) -> &Report {
-        let mut found: Vec<&str> = self.anomalies.iter().map(|it| &*it.name).collect();
-        found.sort_unstable();
-        found.dedup();
+        let found = self.anomalies();
         let known = if found.is_empty() { "nothing".to_owned() } else { found.join(", ") };
         assert!(
             self.verdict() == Verdict::Invalid && found.contains(&anomaly),

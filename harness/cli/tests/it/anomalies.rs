@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use danso::checkers::{CHECKERS, linearizable, saga};
-use danso::vocab::codec::json;
-use danso::vocab::{Call, Event, History, Limits, Outcome, Params, Process, Time};
-use danso::workloads::WORKLOADS;
+use danso_checkers::{CHECKERS, linearizable, saga};
 use danso_record::catalog::{Entry, entries, meanings};
+use danso_vocab::codec::json;
+use danso_vocab::{Call, Event, History, Limits, Outcome, Params, Process, Time};
+use danso_workloads::WORKLOADS;
 use serde_json::{Value, json};
 
 use crate::harness::{Ran, danso, latest, results, shell, turn};

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use danso::vocab::Rng;
 use danso_testing::random::{cases, seed};
+use danso_vocab::Rng;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 

@@ -199,6 +199,7 @@ fn an_ordinary_user_has_the_proxy_in_a_test() {
 const FILES: &[(&str, usize)] = &[
     ("workload.rs", 40),
     ("model.rs", 25),
+    ("checker.rs", 40),
     ("client.rs", 40),
     ("main.rs", 40),
     ("target.rs", 60),

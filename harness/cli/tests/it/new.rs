@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use danso::prelude::*;
-use danso::vocab::{Event, History, Time};
+use danso_vocab::{Event, History, Time};
 
 use crate::harness::{danso, shell, turn};
 
@@ -105,7 +105,7 @@ fn a_new_workload_finds_a_lost_addition() {
     let verdict = |events: Vec<(Time, Event)>| {
         let history = History::from_events(events).unwrap();
         let checkers = (workload::SUMS.checkers)(&Params::default());
-        let limits = danso::vocab::Limits::default();
+        let limits = danso_vocab::Limits::default();
         let findings = checkers.iter().map(|c| c.check(&history, &limits).verdict);
         findings.max().unwrap()
     };

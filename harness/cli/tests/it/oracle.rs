@@ -64,7 +64,7 @@ fn round_trip(dir: &Path, test: &str, seed: u64) -> anyhow::Result<Result<(), St
     std::fs::write(&written, &text)?;
     let again = planner::draw(&Spec::from_file(&written).unwrap(), seed).unwrap();
     // The shape of a partition only says how its links were chosen, and many seeds decide nothing.
-    let faults = |plan: danso::vocab::Plan| {
+    let faults = |plan: danso_vocab::Plan| {
         Vec::from_iter(plan.schedule.injections.into_iter().map(|it| {
             let mut args = it.fault.args.map().unwrap().clone();
             let mut cut = args.remove("cut").map(|cut| cut.list().unwrap().to_vec());

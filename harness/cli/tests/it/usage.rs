@@ -89,7 +89,7 @@ fn what_there_is_can_be_listed() {
     // Long lines are wrapped.
     let unwrapped = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");
     let text = unwrapped(&models.out);
-    for spec in danso::checkers::CHECKERS {
+    for spec in danso_checkers::CHECKERS {
         assert!(models.out.lines().any(|line| line.starts_with(&format!("{} ", spec.name))));
         assert!(
             text.contains(&unwrapped(&format!("{} {}", spec.name, spec.about))),

@@ -229,7 +229,7 @@ impl Nemesis {
     ) -> Result<Active, String> {
         let (source, pid) = (hit.node, cluster.processes.pid(hit.node));
         let (inject, hit) = {
-            let (args, members) = (super::planned_args(fault), cluster.nodes());
+            let (args, members) = (fault.all_args(), cluster.nodes());
             // Nothing is drawn: the plan has all arguments.
             let mut rng = danso_vocab::Rng::new(0);
             let mut choices = Choices::planned(&args, &members, &nodes, &mut rng);

@@ -72,7 +72,7 @@ fn planned_arguments_read_back() {
         let given = if nemesis.kind == "custom" { &command[..] } else { &[] };
         for seed in 0..50 {
             let fault = plan(nemesis.kind, given, 5, seed).unwrap();
-            let (args, members) = (&planned_args(&fault), NodeId::all(5));
+            let (args, members) = (&fault.all_args(), NodeId::all(5));
             let hit = match &fault.nodes {
                 Nodes::These(nodes) => nodes.clone(),
                 _ => vec![NodeId(1)],

@@ -203,7 +203,7 @@ impl PlanSearch {
             && !proposal.purpose.is_at_calls()
             && !proposal.purpose.has_pairs()
         {
-            point::record(&mut proposal.plan);
+            proposal.plan.records_points = true;
         }
         Ok(proposal)
     }

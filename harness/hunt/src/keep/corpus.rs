@@ -167,7 +167,6 @@ impl Corpus {
 pub(crate) mod tests {
     use std::time::Duration;
 
-    use danso_vocab::Schedule;
     use danso_vocab::plan::{LoadPlan, Resilience, TargetPlan, WorkloadPlan};
 
     use super::*;

@@ -39,7 +39,7 @@ use danso_runner::shrink::schedule::{
 use danso_runner::shrink::settings::{Relevance, to_defaults};
 use danso_runner::shrink::sought::Sought;
 use danso_runner::shrink::summary::ShrinkRequest;
-use danso_vocab::{Plan, codec};
+use danso_vocab::Plan;
 
 use self::isolate::is_at_file;
 use self::reruns::{ONCE, Reruns, UNTRIED};

@@ -31,7 +31,7 @@ pub(super) fn judge(history: &History, patterns: &[String]) -> Result<Examined, 
         );
         let context = |line: &String| format!("| {line}");
         let excerpt = before.iter().map(context).chain([format!("> {line}")]);
-        let evidence = excerpt.chain(after.iter().map(context)).map(Evidence::Text).collect();
+        let evidence = excerpt.chain(after.iter().map(context)).map(Evidence::Text);
         Some(Anomaly {
             subject: Some(pattern.to_owned()),
             ..Anomaly::new(LOG_MATCHED, because).with_all(evidence)

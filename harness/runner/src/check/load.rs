@@ -14,7 +14,7 @@ use danso_engine::record::run_dir::RunDir;
 use danso_import::history::{self, Disorder, Format, Options, ReadOptions, Tail};
 use danso_record::judgement::{Cause, Doubt};
 use danso_record::{Finding, Judgement};
-use danso_vocab::codec::{self, ReadError};
+use danso_vocab::codec::ReadError;
 use danso_vocab::error_code::is_failed_comparison;
 use danso_vocab::{History, Plan, Stop, Verdict};
 use limits::Input;

@@ -1,9 +1,7 @@
 //! [`Launch`]: one run, from its plan to its report. `danso run` and `danso::Test` share it.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
-use std::time::Duration;
 
 use anyhow::Context;
 use danso_engine::nemesis::{self, DrawContext};
@@ -16,9 +14,7 @@ use danso_judge::system::{NOTHING_CHECKS, judges_results};
 use danso_programs::model_program::ModelProgram;
 use danso_record::{Judgement, Timeline};
 use danso_sandbox::clock::skipping;
-use danso_sandbox::network::{
-    Ability, Backend, Ip, Network, Prepared, Shortfall, Spec as NetworkSpec,
-};
+use danso_sandbox::network::{Ability, Backend, Ip, Network, Prepared, Spec as NetworkSpec};
 use danso_vocab::plan::{IdleTime, Observation};
 use danso_vocab::{History, NodeId, Plan, Value, codec, warning};
 use danso_workloads::custom;
@@ -34,8 +30,9 @@ use crate::common::observer::{Activity, Observer};
 use crate::plan::parts::{Parts, RunGenerators};
 use crate::plan::workload::WorkloadSource;
 use crate::run::live_check::LiveCheck;
+use crate::run::recording::Recording;
 use crate::run::run_lock::RunLock;
-use crate::run::{expected_calls, junit, late, log, run_name};
+use crate::run::{expected_calls, junit, late, log, run_name, stored};
 
 /// Everything a run needs except the network.
 pub struct Launch<'a> {
@@ -102,6 +99,29 @@ impl Launch<'_> {
     /// If there is no history to check.
     pub fn run(mut self, prepared: &Prepared) -> anyhow::Result<FinishedRun> {
         ensure_supported(self.plan, self.parts, prepared.backend)?;
+        let warnings = self.review()?;
+        self.parts.target.load_images(&|line| self.observer.message(line)).map_err(usage)?;
+        let (run_dir, _lock) = self.create_folder()?;
+        let _log = log::start(&run_dir, self.observer)?;
+        let network = self.open_network(prepared, &run_dir)?;
+        let recording = self.record(&run_dir, network)?;
+        // The cause of the interruption may have prevented its record in the history.
+        let interrupted = self.interrupt.raised();
+        self.observer.detail("checking…");
+        let (loaded, mut judgement) = conclude(&run_dir, self.parts, self.budget, interrupted)?;
+        let torn =
+            recording.stats.is_none().then(|| judgement.interrupted.clone().unwrap_or_default());
+        recording.describe(&mut judgement);
+        self.complete(&loaded, warnings, &mut judgement);
+        let stored = store(&run_dir, &loaded, &judgement);
+        Ok(FinishedRun { run_dir, loaded, judgement, torn, stored })
+    }
+
+    /// Tries the model, and prints and returns the warnings about the test.
+    fn review(&self) -> anyhow::Result<Vec<String>> {
+        if let Some(note) = stored::rules_note(self.plan) {
+            self.observer.message(note);
+        }
         let mut warnings = Vec::new();
         if let WorkloadSource::Table(definition) = &self.parts.workload.source {
             warnings.extend(definition.warnings());
@@ -115,15 +135,25 @@ impl Launch<'_> {
         let rehearsed = program::rehearse(&self.parts.workload, &self.parts.params)
             .map(|it| warnings.extend(it));
         warnings.iter().for_each(|text| self.observer.message(&format!("warning: {text}")));
-        rehearsed?;
-        self.parts.target.load_images(&|line| self.observer.message(line)).map_err(usage)?;
+        rehearsed.map(|()| warnings)
+    }
+
+    /// Creates and locks the run folder, which also has the clock of skipped time.
+    fn create_folder(&self) -> anyhow::Result<(RunDir, RunLock)> {
         let run_dir = run_dir(self.out, self.plan)?;
-        let _lock =
+        let lock =
             RunLock::hold(run_dir.root()).with_context(|| run_dir.root().display().to_string())?;
         if self.plan.rules.idle_time == IdleTime::Skipped {
             skipping::enter(self.exe, &run_dir.root().join("clock")).context("skip-idle")?;
         }
-        let _log = log::start(&run_dir, self.observer)?;
+        Ok((run_dir, lock))
+    }
+
+    fn open_network(
+        &self,
+        prepared: &Prepared,
+        run_dir: &RunDir,
+    ) -> anyhow::Result<Arc<dyn Network>> {
         if !prepared.notes.is_empty() {
             let backend = prepared.backend.word();
             self.observer.message(&format!(
@@ -133,54 +163,52 @@ impl Launch<'_> {
         for note in &prepared.notes {
             self.observer.detail(&format!("network: {note}"));
         }
-        let network_spec = self.network_spec(&run_dir);
-        let network = match self.parts.target.hosts() {
-            Some(hosts) => hosts.open(&network_spec)?,
-            None => prepared.open(&network_spec)?,
-        };
-        let elsewhere = self.parts.target.platform().is_some();
-        let (word, about) = match elsewhere {
-            true => {
-                ("platform", "the nodes' own; what runs them also injects the faults".to_owned())
-            }
-            false => (network.backend().word(), network.describe()),
+        let spec = self.network_spec(run_dir);
+        Ok(match self.parts.target.hosts() {
+            Some(hosts) => hosts.open(&spec)?,
+            None => prepared.open(&spec)?,
+        })
+    }
+
+    /// Runs the plan beside its live check.
+    fn record(&mut self, run_dir: &RunDir, network: Arc<dyn Network>) -> anyhow::Result<Recording> {
+        let is_own_network = self.parts.target.platform().is_none();
+        let (word, about) = if is_own_network {
+            (network.backend().word(), network.describe())
+        } else {
+            ("platform", "the nodes' own; what runs them also injects the faults".to_owned())
         };
         self.observer.detail(&format!("network: {word}: {about}"));
-        let network_handle = network.clone();
         if let Some(live_check) = &mut self.live_check {
             live_check.follow(run_dir.root())?;
         }
-        let facts = match self.execute(&run_dir, network) {
-            Ok(facts) => Some(facts),
+        let stats = match self.execute(run_dir, network.clone()) {
+            Ok(stats) => Some(stats),
             // A truncated history is still worth checking; the exit code reports the failure.
             Err(RunError::Recording(_)) => None,
             Err(RunError::Command(why) | RunError::Client(why)) => return Err(usage(why)),
             Err(error) => return Err(error).with_context(|| run_dir.root().display().to_string()),
         };
-        if let Some(left) = facts.as_ref().and_then(|facts| facts.left.as_ref()) {
+        if let Some(left) = stats.as_ref().and_then(|stats| stats.left.as_ref()) {
             self.observer
                 .message(&format!("left on hosts: {left}; `danso doctor --clean` removes it"));
         }
-        let live_result = self.live_check.take().map(LiveCheck::finish);
-        live_result.iter().for_each(|text| self.observer.detail(&format!("live check  {text}")));
-        self.observer.detail("checking…");
-        // The cause of the interruption may have prevented its record in the history.
-        let interrupted = self.interrupt.raised();
-        let (loaded, mut judgement) = conclude(&run_dir, self.parts, self.budget, interrupted)?;
+        let live_check = self.live_check.take().map(LiveCheck::finish);
+        live_check.iter().for_each(|text| self.observer.detail(&format!("live check  {text}")));
+        Ok(Recording {
+            about_network: about,
+            network: is_own_network.then_some(network),
+            stats,
+            live_check,
+        })
+    }
+
+    /// Adds what the test and the history say besides the verdict, and explains that.
+    fn complete(&self, loaded: &Loaded, mut warnings: Vec<String>, judgement: &mut Judgement) {
         loaded.notices.iter().for_each(|notice| self.observer.message(&format!("note: {notice}")));
-        judgement.environment =
-            environment(&about, (!elsewhere).then_some(&*network_handle), facts.as_ref());
-        if !elsewhere && let (Some(opened), Some(facts)) = (network_handle.opened(), &facts) {
-            let lead = facts.base.saturating_duration_since(opened);
-            judgement.traffic_lead = Some(lead.as_nanos() as u64);
-        }
         if let Some(found) = opening(&loaded.history) {
             self.observer.message(&format!("system: {found}"));
             judgement.environment.insert("system before the load".to_owned(), found);
-        }
-        drop(network_handle);
-        if let Some(text) = live_result {
-            judgement.environment.insert("live check".to_owned(), text);
         }
         if let WorkloadSource::Table(definition) = &self.parts.workload.source
             && judgement.interrupted.is_none()
@@ -192,16 +220,11 @@ impl Launch<'_> {
         }
         warnings.extend(warning::all(&loaded.history));
         judgement.warnings = warnings;
-        judgement.test_file = self.test_file.take();
-        judgement.time_zero =
-            facts.as_ref().map(|facts| format!("{:.6}", now() - facts.base.elapsed()));
-        judgement.expectation = danso_judge::expectation::outcome_of_run(self.plan, &judgement);
+        judgement.test_file.clone_from(&self.test_file);
+        judgement.expectation = danso_judge::expectation::outcome_of_run(self.plan, judgement);
         judgement.reproduce.clone_from(&self.reproduce);
-        record::explain(&loaded, &mut judgement);
-        danso_judge::align_reason(&mut judgement);
-        let stored = store(&run_dir, &loaded, &judgement);
-        let torn = facts.is_none().then(|| judgement.interrupted.clone().unwrap_or_default());
-        Ok(FinishedRun { run_dir, loaded, judgement, torn, stored })
+        record::explain(loaded, judgement);
+        danso_judge::align_reason(judgement);
     }
 
     /// Runs the plan and records the history.
@@ -374,47 +397,6 @@ fn opening(history: &History) -> Option<String> {
         value => format!("{name} {value}"),
     });
     Some(words.collect::<Vec<_>>().join("; "))
-}
-
-/// The environment of the run.
-fn environment(
-    network: &str,
-    network_handle: Option<&dyn Network>,
-    facts: Option<&RunStats>,
-) -> BTreeMap<String, String> {
-    let mut environment = record::machine();
-    environment.insert("network".to_owned(), network.to_owned());
-    if let Some(network_handle) = network_handle {
-        links(&mut environment, network_handle);
-    }
-    if let Some(facts) = facts {
-        let seconds = |d: Duration| format!("{:.3} s", d.as_secs_f64());
-        environment.insert("cluster ready after".to_owned(), seconds(facts.ready));
-        environment.insert("nodes kept together by".to_owned(), facts.isolation.clone());
-        if let Some(clients) = &facts.clients {
-            environment.insert("clients".to_owned(), clients.clone());
-        }
-        if let Some(left) = &facts.left {
-            environment.insert("left on hosts".to_owned(), left.clone());
-        }
-        environment.insert("teardown".to_owned(), seconds(facts.teardown));
-        environment.insert("controller CPU during the load".to_owned(), seconds(facts.cpu));
-    }
-    environment
-}
-
-/// What is to be known about the links of danso's own network.
-fn links(environment: &mut BTreeMap<String, String>, network_handle: &dyn Network) {
-    let backend = network_handle.backend();
-    for (name, can) in [("links can have", true), ("links cannot have", false)] {
-        let abilities = Ability::ALL.into_iter().filter(|a| backend.can(*a) == can);
-        let words: Vec<_> = abilities.map(Ability::word).collect();
-        environment.insert(name.to_owned(), words.join(", "));
-    }
-    let shortfall = network_handle.shortfall();
-    if shortfall != Shortfall::default() {
-        environment.insert("not carried".to_owned(), shortfall.to_string());
-    }
 }
 
 /// `DANSO_LOAD_OPS`, with which danso's own tests get enough operations on a machine of any speed. As a

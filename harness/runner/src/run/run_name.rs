@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use danso_vocab::{Plan, Value, codec};
+use danso_vocab::{Plan, Value};
 
 /// The folder below `out` for a run of `plan`: the name of the test. If another test file of that
 /// name has its runs there, the names of the folders above this one come first: `consul-register`.

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use danso_record::Judgement;
+use danso_vocab::plan::Observation;
 use danso_vocab::{Plan, codec};
 
 use crate::check::load;
@@ -51,6 +52,14 @@ pub fn judged(run: &Path) -> anyhow::Result<(Plan, Judgement)> {
         danso_migrate::complete(&loaded.history, &plan, &mut judgement);
     }
     Ok((plan, judgement))
+}
+
+/// The note for a plan whose release had other rules.
+pub fn rules_note(plan: &Plan) -> Option<&'static str> {
+    (plan.observations != Observation::all()).then_some(
+        "note: the plan is from an earlier release, and runs by today's rules: it can take longer, and \
+         fail where it passed",
+    )
 }
 
 /// Fails if this danso cannot run a plan.

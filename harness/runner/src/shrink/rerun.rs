@@ -98,6 +98,9 @@ pub fn shrink(
     let wanted = wanted_anomalies(run, &judgement, options)?;
     stored::ensure_runnable(&original, run)?;
     observer.message(&headline(&original));
+    if let Some(note) = stored::rules_note(&original) {
+        observer.message(note);
+    }
     let base = options.base.clone().or(judgement.test_file.as_ref().map(PathBuf::from));
     let base = base.as_deref();
     if pairs::list(&original).is_some() {

@@ -11,7 +11,6 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Context;
-use danso_engine::nemesis;
 use danso_judge::plan::table_of;
 use danso_programs::model_program;
 use danso_vocab::plan::{Expect, IdleTime, InspectionRequest, Promise, Resilience, Rules};

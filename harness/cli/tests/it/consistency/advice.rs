@@ -1,6 +1,6 @@
 //! The advice for a client that lacks an operation of its workload.
 
-use danso::workloads::{WORKLOADS, is_optional};
+use danso_workloads::{WORKLOADS, is_optional};
 
 use crate::harness::danso;
 

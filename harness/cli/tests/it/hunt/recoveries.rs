@@ -22,10 +22,10 @@ fn hunt(dir: &TempDir, options: &str) -> Ran {
 }
 
 /// The plan of the run of the first finding.
-fn plan_of_finding(dir: &TempDir) -> danso::vocab::Plan {
+fn plan_of_finding(dir: &TempDir) -> danso_vocab::Plan {
     let folder = stored(dir.path())["found"][0]["folder"].as_str().unwrap().to_owned();
     let file = dir.path().join("danso-hunts/latest").join(folder).join("plan.json");
-    danso::vocab::codec::plan::read(&std::fs::read(file).unwrap()).unwrap()
+    danso_vocab::codec::plan::read(&std::fs::read(file).unwrap()).unwrap()
 }
 
 fn kinds_of_finding(dir: &TempDir) -> Vec<String> {

@@ -4,8 +4,8 @@ mod rust;
 
 use std::path::Path;
 
-use danso::vocab::Verdict;
 use danso_testing::retry;
+use danso_vocab::Verdict;
 
 use super::{build_java, fixture, new_app};
 use crate::harness::{danso, shell, turn};
@@ -134,9 +134,7 @@ fn rust() {
             Verdict::Invalid => 1,
             Verdict::Unknown => 2,
         };
-        let mut names: Vec<_> = report.anomalies().iter().map(|anomaly| &anomaly.name).collect();
-        names.sort();
-        names.dedup();
+        let names = report.anomalies();
         (Some(code), format!("{} {names:?}: {}", report.verdict(), report.reason()))
     });
 }

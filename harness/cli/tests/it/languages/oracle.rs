@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use danso::vocab::Rng;
+use danso_vocab::Rng;
 use serde_json::{Value, json};
 
 use super::{build_java, fixture, new_app};

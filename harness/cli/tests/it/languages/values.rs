@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use danso::vocab::Rng;
+use danso_vocab::Rng;
 use serde_json::json;
 
 use super::{build_java, fixture, new_app};

@@ -73,7 +73,11 @@ fn replay(release: &str, name: &str) {
 
     let replayed = shell(dir, "find danso-runs -name history.jsonl -printf %h").out;
     let runs = [name, replayed.as_str()].map(|run| dir.join(run));
-    assert_eq!(read_json(&runs[1].join("plan.json")), migrated);
+    let mut plan = read_json(&runs[1].join("plan.json"));
+    // The new run observes all that today's rules need.
+    assert_eq!(plan["observations"] == migrated["observations"], !has_note);
+    plan["observations"] = migrated["observations"].clone();
+    assert_eq!(plan, migrated);
 
     let [stored, new] = runs.each_ref().map(|run| phases(run));
     if !is_before(release, BASELINE) {

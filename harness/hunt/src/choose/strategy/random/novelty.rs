@@ -78,7 +78,7 @@ mod tests {
     fn with(faults: &[(&'static str, u16, u64)]) -> Plan {
         let injection = |(kind, node, at): &(&'static str, u16, u64)| Injection {
             id: FaultId(0),
-            fault: Fault::new((*kind), Nodes::These(vec![NodeId(*node)]), Value::from_entries([])),
+            fault: Fault::new(*kind, Nodes::These(vec![NodeId(*node)]), Value::from_entries([])),
             start: Start::At(Time::from(Duration::from_millis(*at))),
             lasts: Duration::from_millis(500),
         };
