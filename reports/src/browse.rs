@@ -122,6 +122,8 @@ pub struct Run {
     pub state: State,
     /// One sentence: the reason.
     pub reason: String,
+    /// The release that gave the verdict, unless it is this one.
+    pub other_release: Option<String>,
     /// The headline of its first explanation.
     pub headline: Option<String>,
     /// The names of the anomalies, each with its number of occurrences.

@@ -374,10 +374,9 @@ mod tests {
     }
 
     #[test]
-    fn plans_without_newer_parameters_run_and_invalid_ones_are_refused() {
+    fn invalid_parameters_are_refused() {
         let info = WorkerInfo { worker: 0, workers: 1, nodes: 1 };
-        let stored = Params::stored([("keys".to_owned(), 5.into())].into());
-        assert!(TxnGenerator::new(&stored, info, read, append).is_ok());
+        assert!(TxnGenerator::new(&params(&[("keys", 5.into())]), info, read, append).is_ok());
         for (name, value) in
             [("keys", 0.into()), ("key-dist", "zipf".into()), ("min-length", Value::Int(5))]
         {

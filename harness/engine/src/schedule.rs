@@ -9,8 +9,7 @@
 //! | `timetable` | postpones generated faults while nodes start, and restarts while operations fail |
 //!
 //! Each injection writes its undo record, acts, and is recorded. At the end of its window it heals,
-//! and records its observed effect. `danso_vocab::plan::Trigger` reads what it waits for from its
-//! arguments, so that plans keep their released types.
+//! and records its observed effect.
 
 mod first_start;
 mod point;

@@ -109,7 +109,6 @@ pub fn judge(
 /// The findings of a run about its checks, logs, assertions and nodes, which need no checker.
 pub fn system_findings(history: &History, plan: &Plan) -> Vec<Finding> {
     let timeline = &Timeline::new(history);
-    let plan = plan;
     let faults = &faults::reports(history, timeline, plan);
     let case = Case { history, timeline, plan: Some(plan), ops: &[], faults, interrupted: None };
     let examined = system::examine(case).into_iter().chain(crashes::examine(case));

@@ -3,6 +3,8 @@ use std::time::Duration;
 
 use danso_record::Anomaly;
 use danso_record::fault::RequiredEffect;
+use danso_record::notes::RunNote;
+use danso_record::notes::recovery::Recovery;
 use danso_vocab::event::note;
 use danso_vocab::plan::{LoadPlan, TargetPlan, WorkloadPlan};
 use danso_vocab::results::{FaultReport, FaultStatus};
@@ -63,7 +65,9 @@ pub(crate) fn good() -> Vec<Event> {
     events
 }
 
-pub(crate) fn judged(events: Vec<Event>, plan: &Plan) -> Judgement {
+/// The judgement of a run that has tried its operations again, without errors unless its events say so.
+pub(crate) fn judged(mut events: Vec<Event>, plan: &Plan) -> Judgement {
+    events.push(Event::Note(Recovery::default().note()));
     let timed = events.into_iter().enumerate().map(|(i, e)| (Time(i as u64 + 1), e));
     let history = History::from_events(timed).unwrap();
     judge(&history, Some(plan), OPS, vec![Finding::valid("linearizable", "fine")], None)
@@ -87,6 +91,12 @@ fn a_good_run_is_valid() {
     assert_eq!(judgement.interrupted, None);
 }
 
+/// The note that the time limit has stopped the closing operations, at this second.
+fn stopped_closing(second: u64) -> (Time, Event) {
+    let note = RunNote::ClosingStopped(Duration::from_secs(20)).note();
+    (Time::from(Duration::from_secs(second)), Event::Note(note))
+}
+
 #[test]
 fn closing_operations_that_run_out_of_time_are_reported() {
     let mut plan = plan(vec![]);
@@ -98,7 +108,7 @@ fn closing_operations_that_run_out_of_time_are_reported() {
             }
             (Time::from(Duration::from_secs(at)), event)
         });
-        let history = History::from_events(timed).unwrap();
+        let history = History::from_events(timed.chain([stopped_closing(25)])).unwrap();
         judge(&history, Some(&plan), OPS, vec![Finding::valid("linearizable", "fine")], None)
     };
     let (read, unread) = (judged("a"), judged("b"));
@@ -200,7 +210,7 @@ fn closing_operations_may_take_several_tries() {
         let end = matches!(&event, Event::Note(n) if n.value.str() == Some("end"));
         (Time(if end { 30_000_000_000 } else { i as u64 }), event)
     });
-    let history = History::from_events(slow).unwrap();
+    let history = History::from_events(slow.chain([stopped_closing(30)])).unwrap();
     let judgement = judge(&history, Some(&plan(vec![])), OPS, Vec::new(), None);
     assert!(judgement.reason.contains("after the load only 2 of 5"), "{}", judgement.reason);
 }

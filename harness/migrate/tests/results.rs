@@ -1,5 +1,7 @@
 //! The `results.json` of every release opens, and loses nothing.
 
+#![allow(clippy::unwrap_used, reason = "a test may panic")]
+
 use std::fs;
 use std::path::{Path, PathBuf};
 

@@ -1,7 +1,7 @@
 //! Whether a fault excuses an exit or a failure to recover.
 //!
 //! Most faults do so by their kind. A limit of a resource needs evidence: it excuses the nodes that
-//! reached it, and their callers. Without a [`LimitUse`], as in older plans and while the fault lasts, a
+//! reached it, and their callers. Without a [`LimitUse`], as while the fault lasts, a
 //! limit is judged by its kind too.
 
 use danso_vocab::{Fault, NodeId};

@@ -25,8 +25,8 @@ pub trait Driver {
     /// The time of the history.
     fn now(&self) -> Time;
 
-    /// When the history began, since 1970; `None` if scenarios are not to record that.
-    fn origin(&self) -> Option<Duration>;
+    /// When the history began, since 1970.
+    fn origin(&self) -> Duration;
 
     /// Sleeps until then.
     fn wait_until(&mut self, time: Time);

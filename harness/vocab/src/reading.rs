@@ -1,6 +1,6 @@
 //! What `danso-import` needs to fill a [`History`](crate::History) without copying its values.
 //!
-//! These items are not released, and neither are the hidden methods of `History` and its builder that
+//! These items are internal, and so are the hidden methods of `History` and its builder that
 //! go with them. The release profile does not optimize across crates, so a small function that a
 //! reader calls for each event needs `#[inline]`.
 

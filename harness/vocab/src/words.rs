@@ -1,6 +1,6 @@
 //! Numbers, lists, durations and long values in messages.
 //!
-//! Each format of a duration is part of released output. Choose one of these, or
+//! For a duration, choose one of these formats, or
 //! [`human`](crate::time::human) for a measurement, instead of adding another.
 
 use std::fmt::{self, Display, Write};

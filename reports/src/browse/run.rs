@@ -101,6 +101,7 @@ pub(super) fn banner(run: &Run, more: Option<Html>) -> Html {
                     p .title { (inert::clip(&run.name, 200)) }
                     h1 { (run.state.word()) }
                     p .reason { (inert::clip(&run.reason, 1000)) }
+                    @if let Some(release) = &run.other_release { (crate::section::banner::stored_by(release)) }
                     @if let Some(more) = more { (more) }
                 }
             }

@@ -27,6 +27,7 @@ impl Run {
             faults: Vec::new(),
             state: State::Damaged,
             reason: String::new(),
+            other_release: None,
             headline: None,
             anomalies: BTreeMap::new(),
             anomaly_count: AnomalyCount::default(),
@@ -52,6 +53,7 @@ impl Run {
                 }
                 run.anomaly_count = AnomalyCount::from_judgement(judgement);
                 run.reason.clone_from(&judgement.reason);
+                run.other_release = judgement.other_release();
                 run.headline = judgement.explanations.first().map(|it| it.headline.clone());
                 run.counts.clone_from(&judgement.counts);
             }

@@ -133,12 +133,7 @@ pub(crate) fn render(record: &Record<'_>, explanation: Option<&Explanation>) -> 
                         None => p .reason { (link::prose(record, &reason(judgement, state))) },
                     }
                     @if let Some(note) = note(record, state) { p .note { (note) } }
-                    @if let Some(release) = judgement.other_release() {
-                        p .note {
-                            "This is the stored verdict of danso " (release) ". "
-                            code { "danso check" } " judges the run by today's rules."
-                        }
-                    }
+                    @if let Some(release) = judgement.other_release() { (stored_by(&release)) }
                     @for warning in warning::all(record.history).iter().take(MAX_WARNINGS) {
                         p .warning { "Warning: " (inert::clip(warning, 1200)) }
                     }
@@ -165,6 +160,16 @@ pub(crate) fn render(record: &Record<'_>, explanation: Option<&Explanation>) -> 
                     button type="button" data-copy="#again-command" hidden { "Copy" }
                 }
             }
+        }
+    }
+}
+
+/// The note on a verdict that another release gave.
+pub(crate) fn stored_by(release: &str) -> Html {
+    html! {
+        p .note {
+            "This is the stored verdict of danso " (release) ". "
+            code { "danso check" } " judges the run by today's rules."
         }
     }
 }

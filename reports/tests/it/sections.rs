@@ -250,12 +250,10 @@ fn nodes_show_their_versions_and_the_plan_its_settings() {
     let mut sample = with_notes(vec![version("3.4"), version("3.5"), version("3.4")]);
     has(&section(&sample, "nodes"), "3.4, then 3.5 from 2.000 s, then 3.4 from 3.000 s");
 
-    let settings = |count: i64| Value::from_entries([("count", count.into()), ("size", 7.into())]);
-    let options = &mut sample.plan.as_mut().unwrap().target.options;
-    options.insert("settings".into(), settings(10));
-    options.insert("settings source".into(), Value::from_entries([("defaults", settings(500))]));
+    let values = |count: i64| [("count".into(), count.into()), ("size".into(), 7.into())].into();
+    let settings = &mut sample.plan.as_mut().unwrap().settings;
+    (settings.choice, settings.defaults) = (values(10), values(500));
     has(&section(&sample, "reproduce"), "Settings | count | 10 (default: 500) | size | 7");
-    assert!(!sample.html().contains("settings source"));
 }
 
 #[test]

@@ -1,5 +1,5 @@
 //! Keys of `[target]` that a kind accepts, but cannot apply. They cause warnings and not errors,
-//! because released test files may have them.
+//! because `extends` passes them on from a test of another kind.
 
 use danso_vocab::Value;
 

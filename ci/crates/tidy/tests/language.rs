@@ -96,7 +96,8 @@ fn names_and_comments_have_no_more_banned_words() {
 /// The code that may search messages, and whose messages these are.
 const MESSAGE_READERS: &[(&str, &str)] = &[
     ("harness/vocab/src/error_code.rs", "the codes of errors in histories"),
-    ("workloads/src/optional.rs", "the released mark of a user's optional operation"),
+    ("harness/vocab/src/plan/inspection.rs", "the errors that a test declares as refusals"),
+    ("workloads/src/optional.rs", "the mark of a user's optional operation"),
     ("harness/migrate/src/results", "the results of earlier releases"),
     ("harness/record/src/notes/fault.rs", "the mark of an assumed effect in a stored note"),
     ("checkers/common/src/truth", "the sentences of anomalies, in tests"),

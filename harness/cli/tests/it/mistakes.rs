@@ -59,7 +59,7 @@ const WRONG: &[(&str, &str, &str, &[&str])] = &[
     ("\"{peers}\"", "\"@nothing.conf\"", "10:15", &["nothing.conf: No such file"]),
     ("\"GET http:", "\"PING http:", "11:9", &["is not a probe", "tcp {addr}"]),
     ("=> expect x", "=> expct x", "12:11", &["no conversion `expct`", "did you mean `expect`?"]),
-    ("\"3s\"", "\"3 parsecs\"", "13:12", &["is not a time", "500ms"]),
+    ("\"3s\"", "\"3 parsecs\"", "13:17", &["is not a time", "500ms"]),
     ("SIGINT", "SIGNIT", "14:19", &["no signal `SIGNIT`", "SIGTERM"]),
     ("grace", "graec", "14:29", &["did you mean `grace`?"]),
     ("one-by-one", "one-by-won", "15:9", &["did you mean `one-by-one`?"]),

@@ -66,7 +66,7 @@ fn round_trip(dir: &Path, test: &str, seed: u64) -> anyhow::Result<Result<(), St
     // The shape of a partition only says how its links were chosen, and many seeds decide nothing.
     let faults = |plan: danso_vocab::Plan| {
         Vec::from_iter(plan.schedule.injections.into_iter().map(|it| {
-            let mut args = it.fault.args.map().unwrap().clone();
+            let mut args = it.fault.all_args();
             let mut cut = args.remove("cut").map(|cut| cut.list().unwrap().to_vec());
             cut.iter_mut().for_each(|links| links.sort());
             let of_shape = ["shape", "spare"];

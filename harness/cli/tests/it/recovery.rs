@@ -27,7 +27,7 @@ fn run(dir: &Path, mode: &str, sets: &[&str]) -> Ran {
 fn the_deadline_of_the_test_makes_it_an_anomaly() {
     let (_turn, dir) = service();
     run(dir.path(), "dead", &[PROMISE]).exits(1).says("no-recovery").says("since F0 (kill)");
-    let unpromised = r#"sed -i 's/"promised-by": "test"/"promised-by": null/' danso-runs/latest/plan.json
+    let unpromised = r#"sed -i 's/"promise": "test"/"promise": "none"/' danso-runs/latest/plan.json
         $DANSO check danso-runs/latest"#;
     shell(dir.path(), unpromised).exits(2).says("since F0 (kill)").says("set expect.deadline = ");
 }

@@ -45,7 +45,7 @@ fn plans_that_name_what_there_is_not_are_refused() {
     };
     assert!(fix("\"raft-kv\"", "\"raft-vk\"").contains("did you mean `raft-kv`"));
     assert!(fix("\"register\"", "\"registre\"").contains("register"));
-    assert!(fix("\"format\": *1", "\"format\":99").contains("99"));
+    assert!(fix("\"format\": *2", "\"format\":99").contains("99"));
     let said = danso(dir.path(), &["replay", "nowhere"]);
     said.exits(254).says("nowhere").says("run folder");
     danso(dir.path(), &["replay", "plan.json", "-n", "0"]).exits(254);

@@ -54,7 +54,10 @@ fn test_files() -> Vec<PathBuf> {
     let files = patterns.iter().flat_map(|pattern| glob::glob(pattern).unwrap()).flatten();
     let is_of_a_test = |line: &str| line == "[target]" || line.starts_with("extends ");
     let is_test = |path: &PathBuf| {
-        !path.components().any(|part| part.as_os_str() == "target")
+        // Those with former names are errors until they are migrated.
+        !path
+            .components()
+            .any(|part| part.as_os_str() == "target" || part.as_os_str() == "former-names")
             && std::fs::read_to_string(path).unwrap().lines().any(is_of_a_test)
     };
     files.filter(is_test).collect()

@@ -65,7 +65,7 @@ fn a_run_has_the_defaults_unless_the_command_line_chooses() {
     let target = &other["target"]["params"];
     assert_eq!(target["command"], json!(["sh", "--count=33", "--a", "1", "${count}"]));
     assert_eq!(
-        (&target["settings"]["count"], &target["settings"]["nodes"]),
+        (&other["settings"]["choice"]["count"], &other["settings"]["choice"]["nodes"]),
         (&json!(33), &json!(5))
     );
     assert_eq!(other["node_seeds"].as_array().unwrap().len(), 5);
@@ -92,7 +92,7 @@ fn a_file_takes_over_the_tables_of_another() {
     assert_eq!(target["client"]["ops"].as_object().unwrap().len(), 2);
     assert_eq!(target["client"]["ops"]["read"]["ok"], json!({ "204": "json" }));
     assert_eq!(
-        Vec::from_iter(target["settings"].as_object().unwrap().keys()),
+        Vec::from_iter(child["settings"]["choice"].as_object().unwrap().keys()),
         ["count", "flags", "timing"]
     );
     assert_eq!(child["node_seeds"].as_array().unwrap().len(), 2);
@@ -159,7 +159,7 @@ fn a_copy_of_a_bundled_test_has_the_tests_of_its_hunts() {
     assert!(text.contains("\"mine.redis-txn.toml\""), "{text}");
     std::fs::write(file, text.replace("hz = [10,", "hz = [77,")).unwrap();
     let other = plan(dir.path(), &["mine.redis-replicas.toml", "--faults", "none"]);
-    assert_eq!(other["target"]["params"]["settings"]["hz"], 77);
+    assert_eq!(other["settings"]["choice"]["hz"], 77);
     assert!(dir.path().join("redis/node.sh").is_file());
 }
 

@@ -20,6 +20,22 @@ fn listed(dir: &Path, folder: &str, list: &str, field: &str) -> Vec<String> {
     json[list].as_array().unwrap().iter().map(|it| it[field].as_str().unwrap().into()).collect()
 }
 
+/// ASCII as UTF-16 without a byte-order mark.
+fn wide(text: &str) -> Vec<u8> {
+    text.bytes().flat_map(|byte| [byte, 0]).collect()
+}
+
+#[test]
+fn a_test_that_is_not_readable_text_is_not_skipped() {
+    let with_returns = format!("# a\r{}", TEST.replace('\n', "\r")).into_bytes();
+    for (bytes, cause) in [(wide(TEST), "UTF-16"), (with_returns, "carriage return")] {
+        let dir = tempfile::tempdir().unwrap();
+        write(dir.path(), "a.toml", TEST);
+        write(dir.path(), "b.toml", bytes);
+        danso(dir.path(), &["suite", ".", "--list"]).exits(254).says("b.toml").says(cause);
+    }
+}
+
 #[test]
 fn tests_are_found_in_every_notation_and_other_files_are_listed() {
     let dir = tempfile::tempdir().unwrap();
@@ -32,7 +48,7 @@ fn tests_are_found_in_every_notation_and_other_files_are_listed() {
     ] {
         write(dir, name, text);
     }
-    write(dir, "wide.toml", TEST.bytes().flat_map(|byte| [byte, 0]).collect::<Vec<_>>());
+    write(dir, "wide.toml", [&[0xff, 0xfe], &wide(TEST)[..]].concat());
     let others = [
         (".cargo/config.toml", "[target.'cfg(unix)']\nrunner = 'sudo'"),
         ("Cargo.toml", "[package]\nname = 'a'\n[[test]]\nname = 'it'"),

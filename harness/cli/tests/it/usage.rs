@@ -255,7 +255,7 @@ fn the_same_seed_gives_the_same_plan() {
     a.exits(0);
     assert_eq!(a.out, b.out);
     assert_ne!(a.out, c.out);
-    assert!(a.out.starts_with("{\n  \"format\": 1"));
+    assert!(a.out.starts_with("{\n  \"format\": 2"));
     let drawn = danso(dir.path(), &["plan", "raft-kv"]);
     drawn.exits(0).says("seed ");
 }

@@ -133,7 +133,6 @@ pub fn heal_leftover(detail: &Value) -> Result<(String, String), String> {
     let timeout = arg("timeout").and_then(|text| parse_duration(text).ok());
     let nodes = detail.get("nodes").and_then(Value::list).unwrap_or_default();
     let nodes: Vec<_> = nodes.iter().filter_map(Value::str).collect();
-    // The logs of earlier versions have neither `external` nor `dir`.
     let survives = detail.get("external").and_then(Value::bool).unwrap_or(true);
     let dir = detail.get("dir").and_then(Value::str);
     let command = prepare(heal, &nodes.join(" "), timeout.unwrap_or(DEFAULT_TIMEOUT), survives)?;

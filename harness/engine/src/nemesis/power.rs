@@ -180,7 +180,7 @@ fn read_crash(args: Args<'_>) -> Result<Crash, String> {
     });
     let share = args.share(KEEP.name)?.unwrap_or(default_keep(subset));
     let keep = Keep { chance: (share * 1e6).round() as u64, torn: args.flag(TORN.name)? };
-    Ok(Crash { model, subset, keep, ..Crash::default() })
+    Ok(Crash { model, subset, keep })
 }
 
 fn default_keep(subset: Option<Subset>) -> f64 {

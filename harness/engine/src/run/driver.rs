@@ -147,9 +147,9 @@ impl Driver for WorkerDriver {
     }
 
     #[expect(clippy::disallowed_methods, reason = "it is recorded, so the verdict can be repeated")]
-    fn origin(&self) -> Option<Duration> {
+    fn origin(&self) -> Duration {
         let origin = Timestamp::from(SystemTime::now()) - self.now().since_start();
-        Some(origin.since_1970())
+        origin.since_1970()
     }
 
     fn wait_until(&mut self, time: Time) {

@@ -24,6 +24,7 @@ fn file(path: &str) -> Option<&'static str> {
 
 /// Other names of topics, each with the topic that it selects.
 const ALIASES: &[(&str, &str)] = &[
+    ("converge", "eventual-consistency"),
     ("convergence", "eventual-consistency"),
     ("crdt", "replicas"),
     ("eventual", "eventual-consistency"),

@@ -204,7 +204,6 @@ fn prepare_reruns(
 ) -> anyhow::Result<Option<Duration>> {
     // The plan and the results suffice to shrink a run.
     let loaded = load::load_run(run).ok();
-    // The run of an earlier release has no candidates.
     if let Some(loaded) = &loaded {
         danso_migrate::complete(&loaded.history, original, judgement);
         record::explain(loaded, judgement);

@@ -227,7 +227,7 @@ fn any_crash(rng: &mut Rng) -> Crash {
         _ => Keep::default(),
     };
     let model = if rng.chance(1, 2) { CrashModel::Posix } else { CrashModel::Journal };
-    Crash { model, subset, keep, ..Crash::default() }
+    Crash { model, subset, keep }
 }
 
 #[test]

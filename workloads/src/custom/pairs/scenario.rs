@@ -170,8 +170,8 @@ impl<'a> Scenarios<'a> {
             read: reads.first().map(|(it, _)| it.invoked.0),
             names: object.names,
             trial,
-            clock: self.driver.origin().map(|origin| ScenarioClock {
-                origin_ms: origin.as_millis() as u64,
+            clock: Some(ScenarioClock {
+                origin_ms: self.driver.origin().as_millis() as u64,
                 created: object.created.0,
             }),
         };

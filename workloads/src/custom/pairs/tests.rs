@@ -319,8 +319,8 @@ impl Driver for Service {
         self.now
     }
 
-    fn origin(&self) -> Option<Duration> {
-        Some(Duration::from_secs(ORIGIN))
+    fn origin(&self) -> Duration {
+        Duration::from_secs(ORIGIN)
     }
 
     fn wait_until(&mut self, time: Time) {

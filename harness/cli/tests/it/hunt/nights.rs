@@ -133,7 +133,7 @@ fn only_a_test_file_must_reach_its_points() {
     shell(dir.path(), &format!("{kill}; $DANSO run known.toml"))
         .exits(2)
         .says("hunt again and delete it");
-    let stored = "sed -i 's/requires-points/unused/' danso-runs/latest/plan.json; $DANSO check danso-runs/latest";
+    let stored = "sed -i '/names_points/s/true/false/' danso-runs/latest/plan.json; $DANSO check danso-runs/latest";
     shell(dir.path(), stored).exits(0);
 }
 

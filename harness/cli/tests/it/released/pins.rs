@@ -32,6 +32,7 @@ fn todays_name(stored: &str) -> &str {
 #[track_caller]
 pub(super) fn assert_has_injections(plan: &Value, stored: &Value) {
     assert_eq!(items(&plan["schedule"]).count(), items(&stored["schedule"]).count());
+    let has_first_rules = stored["target"]["params"].get("run rules").is_none();
     for (injection, stored) in items(&plan["schedule"]).zip(items(&stored["schedule"])) {
         for field in ["id", "kind", "start_ns", "on_log", "lasts_ns"] {
             assert_eq!(injection[field], stored[field], "{field} of {stored}");
@@ -40,11 +41,22 @@ pub(super) fn assert_has_injections(plan: &Value, stored: &Value) {
         assert_eq!(&injection["nodes"], selector.as_ref().unwrap_or(&stored["nodes"]));
 
         let args = stored["args"].as_object().into_iter().flatten();
-        let args: Map<String, Value> = args
-            .filter(|(name, _)| !TRIGGER_ARGS.split(' ').any(|it| it == name.as_str()))
-            .map(|(name, value)| (todays_name(name).to_owned(), value.clone()))
-            .collect();
+        let renamed = args.map(|(name, value)| (todays_name(name).to_owned(), value.clone()));
+        let (trigger, mut args): (Map<_, _>, Map<_, _>) =
+            renamed.partition(|(name, _)| TRIGGER_ARGS.split(' ').any(|it| it == name));
+        // The first releases stored this default, which would now override that of the target.
+        if has_first_rules && stored["kind"] == "stop" && args["grace"] == "5s" {
+            args.remove("grace");
+        }
         assert_eq!(injection["args"].as_object().cloned().unwrap_or_default(), args);
+        let trigger = trigger.into_iter().map(|(name, value)| match value.as_str() {
+            Some(word) if name == "reached-by" => (name, todays_name(word).into()),
+            _ => (name, value),
+        });
+        assert_eq!(
+            injection["trigger"].as_object().cloned().unwrap_or_default(),
+            Map::from_iter(trigger)
+        );
     }
 }
 

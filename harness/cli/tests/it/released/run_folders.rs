@@ -9,7 +9,7 @@ use crate::harness::{danso, results, shell};
 use crate::serve::Server;
 
 /// The number of run folders of each release.
-const COUNTS: [usize; RELEASES.len()] = [7, 10, 16, 20, 30, 35, 39];
+const COUNTS: [usize; RELEASES.len()] = [7, 10, 16, 21, 30, 35, 39];
 
 fn run_names(dir: &Path) -> Vec<String> {
     shell(dir, "dirname */results.json").exits(0).out.lines().map(str::to_owned).collect()

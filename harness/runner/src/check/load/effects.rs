@@ -56,7 +56,7 @@ pub fn load(
     let mut keys = flags::apply(keys, &options.read)?;
     if path.is_dir() && !options.merge {
         let loaded = load_within(path, options, budget)?;
-        let params = loaded.plan.iter().flat_map(|plan| danso_judge::plan::saga::params(plan));
+        let params = loaded.plan.iter().flat_map(danso_judge::plan::saga::params);
         keys.extend(params.filter(|(name, _)| RUN_PARAMS.contains(&name.as_str())));
         return Ok((loaded, TableChecker::for_runs(table(&keys)?)));
     }

@@ -44,7 +44,8 @@ pub fn is_test(path: &str) -> bool {
 fn content_within(path: &str, depth: usize) -> anyhow::Result<Content> {
     let text = text::read(path).map(|places| places.text).or_else(|error| {
         let bytes = std::fs::read(path).map_err(|_| error)?;
-        anyhow::Ok(String::from_utf8_lossy(&bytes).into_owned())
+        // A test that danso cannot read must not be skipped, whatever stands between its keys.
+        anyhow::Ok(String::from_utf8_lossy(&bytes).replace('\0', "").replace('\r', "\n"))
     })?;
     let Ok(table) = toml::from_str::<Table>(&text) else {
         return Ok(if text.lines().any(begins_with_typical_key) {

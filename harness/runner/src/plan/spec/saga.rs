@@ -28,6 +28,6 @@ pub fn read(path: &str) -> anyhow::Result<BTreeMap<String, Value>> {
     };
     let report = |error: ConfigError| places.report(&error.at("saga"));
     let params = values(&table).map_err(report)?;
-    saga::workload(&params).map_err(|error| report(error.into()))?;
+    saga::workload(&params).map_err(report)?;
     Ok(params)
 }

@@ -197,7 +197,7 @@ fn points_and_sequences_are_written_as_users_write_them() {
         "point = \"write journal\"",
         "nodes = \"quorum-peers\"",
         "until = \"b\", when = \"injected\"",
-        "{ after = \"a\", at = [\"0s\"], for = \"3s\", label = \"b\", ",
+        "{ after = \"a\", at = [\"2s\"], for = \"3s\", label = \"b\", ",
         "nth = 2, point = \"fsync *\"",
     ] {
         assert!(text.contains(part), "{part} is not in\n{text}");
