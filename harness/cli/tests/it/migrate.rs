@@ -118,6 +118,14 @@ fn a_file_with_both_names_is_refused_and_the_others_are_migrated() {
 }
 
 #[test]
+fn a_file_that_cannot_be_read_is_reported_and_the_others_are_migrated() {
+    let dir = folder(&[("t.toml", BASE)]);
+    std::os::unix::fs::symlink("nowhere", dir.path().join(".#t.toml")).unwrap();
+    danso(dir.path(), &["migrate", "."]).exits(254).says(".#t.toml").says("changed 1 of 2 files");
+    danso(dir.path(), &["suite", ".", "--list"]).exits(254).says(".#t.toml");
+}
+
+#[test]
 fn a_file_keeps_its_encoding_its_permissions_and_its_links() {
     let dir = folder(&[]);
     let (file, link) = (dir.path().join("t.toml"), dir.path().join("link.toml"));
@@ -128,7 +136,10 @@ fn a_file_keeps_its_encoding_its_permissions_and_its_links() {
     std::fs::write(&file, wide(BASE)).unwrap();
     std::fs::set_permissions(&file, std::fs::Permissions::from_mode(0o640)).unwrap();
     std::os::unix::fs::symlink("t.toml", &link).unwrap();
+    let inode = file.metadata().unwrap().ino();
     danso(dir.path(), &["migrate", "link.toml"]).exits(0);
+    // The same file has the same owner and hard links.
+    assert_eq!(file.metadata().unwrap().ino(), inode);
     let new = wide(&BASE.replace("patience-ms", "round-timeout-ms"));
     assert_eq!(std::fs::read(&file).unwrap(), new);
     assert_eq!(file.metadata().unwrap().mode() & 0o777, 0o640);

@@ -43,7 +43,7 @@ impl FolderContents {
     /// Searches `folder`, except for the output folder `out`.
     ///
     /// # Errors
-    /// If it or a TOML file cannot be read, or if there is no test.
+    /// If it cannot be read, or if there is no test.
     pub fn search(folder: &Path, out: &Path) -> anyhow::Result<FolderContents> {
         let (shown, mut found) = (folder.display(), FolderContents::list(folder, out)?);
         for test in std::mem::take(&mut found.tests) {
@@ -70,16 +70,16 @@ impl FolderContents {
     /// The same, but there may be no test, and partial ones are included.
     ///
     /// # Errors
-    /// If the folder or a TOML file cannot be read.
+    /// If the folder cannot be read.
     pub fn list(folder: &Path, out: &Path) -> anyhow::Result<FolderContents> {
         let mut found = FolderContents::default();
         let paths =
             children(folder).map_err(|error| usage(format!("{}: {error}", folder.display())))?;
-        found.visit(&paths, out.canonicalize().ok().as_deref())?;
+        found.visit(&paths, out.canonicalize().ok().as_deref());
         Ok(found)
     }
 
-    fn visit(&mut self, paths: &[PathBuf], out: Option<&Path>) -> anyhow::Result<()> {
+    fn visit(&mut self, paths: &[PathBuf], out: Option<&Path>) {
         for path in paths.iter().filter(|path| !path.ends_with(".git")) {
             let name = path.strip_prefix(".").unwrap_or(path).to_string_lossy().into_owned();
             if path.is_dir() {
@@ -88,7 +88,7 @@ impl FolderContents {
                     None => children(path).map_err(|error| error.to_string()),
                 };
                 match inside {
-                    Ok(paths) => self.visit(&paths, out)?,
+                    Ok(paths) => self.visit(&paths, out),
                     Err(reason) => self.skip(name + "/", &reason),
                 }
             } else if is_test_file(&name) {
@@ -96,7 +96,8 @@ impl FolderContents {
                 let content = if path.exists() && !path.is_file() {
                     Content::Other("not a regular file")
                 } else {
-                    recognize::content(&name)?
+                    // It may be a test, so whoever uses it must report that it cannot be read.
+                    recognize::content(&name).unwrap_or(Content::Test { base: None })
                 };
                 match content {
                     Content::Test { base } => {
@@ -113,7 +114,6 @@ impl FolderContents {
                 self.skip(name, "a plan, not a test file: run it with `danso run`");
             }
         }
-        Ok(())
     }
 
     fn skip(&mut self, path: String, reason: &str) {

@@ -42,8 +42,8 @@ pub fn refused(file: &Places, refusal: &Refusal) -> anyhow::Error {
     usage(format!("{}: {}", file.at(refusal.at), refusal.why))
 }
 
-/// Replaces a file, completely or not at all, by one with today's names. It keeps its encoding and
-/// its permissions, and a link to it stays a link.
+/// Gives a file today's names. It is written in place, so it keeps its owner, permissions and links,
+/// and it keeps its encoding.
 ///
 /// # Errors
 /// If it is in a run folder, or cannot be written.
@@ -73,10 +73,9 @@ fn replace(path: &Path, text: &str) -> std::io::Result<()> {
         [0xEF, 0xBB, 0xBF, ..] => marked.into(),
         _ => text.into(),
     };
-    let mut fresh = tempfile::NamedTempFile::new_in(path.parent().unwrap_or(path))?;
-    fresh.write_all(&bytes)?;
-    fresh.as_file().set_permissions(path.metadata()?.permissions())?;
-    fresh.as_file().sync_all()?;
-    fresh.persist(path)?;
-    Ok(())
+    // One write without truncating first, so that a killed danso leaves no empty file.
+    let mut file = std::fs::File::options().write(true).open(path)?;
+    file.write_all(&bytes)?;
+    file.set_len(bytes.len() as u64)?;
+    file.sync_all()
 }
