@@ -98,7 +98,7 @@ impl Cluster {
     }
 
     /// Notes that the program of `node` has started.
-    pub(crate) fn has_started(&self, node: NodeId) {
+    pub fn has_started(&self, node: NodeId) {
         self.exits(node, |exits| {
             (exits.up_since, exits.pending) = (Some(Instant::now()), false);
             exits.starts += 1;

@@ -101,6 +101,8 @@ impl World {
         for node in &ids {
             std::fs::create_dir_all(run_dir.node(*node)).unwrap();
             cluster.start(*node).unwrap();
+            // In a run, the controller's listener does this.
+            cluster.has_started(*node);
         }
         let capabilities = Capabilities::new(Backend::None, true, Vec::new());
         World { cluster: Arc::new(cluster), run_dir, capabilities, _dir: dir }
