@@ -103,3 +103,6 @@ pub fn described(verdict: Verdict, anomalies: &[String], finding: &[String]) -> 
         _ => verdict.to_string(),
     }
 }
+
+#[cfg(test)]
+mod tests;

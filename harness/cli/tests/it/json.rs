@@ -271,7 +271,6 @@ fn a_hunt_prints_what_it_found() {
     let _turn = turn();
     let dir = tempfile::tempdir().unwrap();
     std::fs::write(dir.path().join("t.toml"), WRONG_ECHO).unwrap();
-    // `behaviour` is the released name of the guide `coverage`.
     // With this budget, the first run has a random schedule, and so it adds coverage.
     let hunt = "hunt t.toml --budget 2s --time 1s --until-found --shrink 0s --jobs 1 --guide coverage --json";
     let ran = danso(dir.path(), &hunt.split(' ').collect::<Vec<_>>());

@@ -46,7 +46,7 @@ fn errors_and_notes_about_files_are_inert() {
 #[test]
 fn the_answer_of_a_node_that_is_not_ready_is_inert() {
     let (_turn, dir) = (turn(), tempfile::tempdir().unwrap());
-    let ready = format!("ready = \"run echo '{TEXT}' >&2; exit 1\"\npatience = \"1s\"");
+    let ready = format!("ready = \"run echo '{TEXT}' >&2; exit 1\"\nready-timeout = \"1s\"");
     let test = test().replace(r#"ready = "GET http://{addr}/health""#, &ready);
     std::fs::write(dir.path().join("t.toml"), test).unwrap();
     inert(dir.path(), "run t.toml").exits(255);
