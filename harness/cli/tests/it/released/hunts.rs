@@ -4,7 +4,7 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 
-use super::{copy, read_json, sample_since, since};
+use super::{copy, items, planned, read_json, sample_since, since};
 use crate::harness::{conclusive, danso, shell, turn};
 
 /// The call of the shop in the stored `calls-corpus`.
@@ -87,16 +87,22 @@ fn a_hunt_continues_with_the_test_and_the_merged_corpus_of_shards() {
         let paths = shell(dir, "ls merged-corpus/shop/hunt-*.json").out;
         let indexes: Vec<_> = paths.lines().map(|path| read_json(&dir.join(path))).collect();
         assert_eq!(indexes.len(), 2);
+        // The hash of a plan changes with its format.
+        let plan_of = |schedule: &Value| {
+            let hash = schedule["hash"].as_str().unwrap();
+            planned(dir, &[&format!("merged-corpus/shop/schedule-{hash}.json")]).unwrap()
+        };
+        let plans: Vec<_> = indexes.iter().map(|index| plan_of(&index["schedules"][0])).collect();
         tolerate(dir, TEST_OF_CALL, "nights/shop.toml", "merged-corpus");
 
         let merged = read_json(&dir.join("merged-corpus/shop/corpus.json"));
-        let schedules = merged["schedules"].as_array().unwrap();
+        let kept: Vec<_> = items(&merged["schedules"]).map(plan_of).collect();
         let experiments = |index: &Value| -> Vec<Value> {
             let cells = index["crash_points"]["shop"][CALL]["cells"].as_array().unwrap();
             cells.iter().map(|it| json!([it["action"], it["anomalies"]])).collect()
         };
-        for index in &indexes {
-            assert!(schedules.iter().any(|it| it["hash"] == index["schedules"][0]["hash"]));
+        for (index, plan) in indexes.iter().zip(&plans) {
+            assert!(kept.contains(plan));
             assert_eq!(experiments(&merged), experiments(index));
         }
     }

@@ -147,7 +147,7 @@ fn assert_shows_bug(bug: &str, code: i32, finding: &str) {
 
 #[test]
 fn an_old_plan_shows_a_race_for_the_first_use() {
-    assert_shows_bug("race", 1, "Unless these first operations show a race");
+    assert_shows_bug("race", 1, "non-linearizable");
 }
 
 #[test]
