@@ -90,7 +90,7 @@ fn a_hunt_continues_with_the_test_and_the_merged_corpus_of_shards() {
         // The hash of a plan changes with its format.
         let plan_of = |schedule: &Value| {
             let hash = schedule["hash"].as_str().unwrap();
-            planned(dir, &[&format!("merged-corpus/shop/schedule-{hash}.json")]).unwrap()
+            planned(dir, &[&format!("merged-corpus/shop/plan-{hash}.json")]).unwrap()
         };
         let plans: Vec<_> = indexes.iter().map(|index| plan_of(&index["schedules"][0])).collect();
         tolerate(dir, TEST_OF_CALL, "nights/shop.toml", "merged-corpus");
