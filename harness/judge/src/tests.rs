@@ -72,6 +72,16 @@ pub(crate) fn judged(mut events: Vec<Event>, plan: &Plan) -> Judgement {
     judge(&history, Some(plan), OPS, vec![Finding::valid("linearizable", "fine")], None)
 }
 
+/// A finding of each of these anomalies.
+pub(crate) fn found(names: &[&'static str]) -> Judgement {
+    let anomaly = |name: &&'static str| Anomaly { name: (*name).into(), ..Anomaly::default() };
+    let finding = match names {
+        [] => Finding::valid("x", ""),
+        _ => Finding::invalid("x", names.iter().map(anomaly).collect()),
+    };
+    Judgement { verdict: finding.verdict, findings: vec![finding], ..Judgement::default() }
+}
+
 #[track_caller]
 fn unknown(events: Vec<Event>, plan: &Plan, say: &str) {
     let judgement = judged(events, plan);

@@ -1,18 +1,7 @@
-use danso_record::{Anomaly, Finding};
 use danso_vocab::{IsolationLevels, Name};
 
 use super::*;
-use crate::tests::plan;
-
-/// A finding of each of these anomalies.
-fn found(names: &[&'static str]) -> Judgement {
-    let anomaly = |name: &&'static str| Anomaly { name: (*name).into(), ..Anomaly::default() };
-    let finding = match names {
-        [] => Finding::valid("x", ""),
-        _ => Finding::invalid("x", names.iter().map(anomaly).collect()),
-    };
-    Judgement { verdict: finding.verdict, findings: vec![finding], ..Judgement::default() }
-}
+use crate::tests::{found, plan};
 
 #[test]
 fn an_expectation_is_a_verdict_and_one_of_the_named_anomalies() {
