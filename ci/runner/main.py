@@ -4,6 +4,7 @@
   ci/test --full        all tests and all their random cases, with optimized checkers, and Clippy
   ci/test hunt:: sagas  the tests whose names contain one of these texts, with clusters or without
 
+DANSO_TEST_PROFILE=test gives the short suite the build of `--full`, which saves one build if both are run.
 The time of each test is written to target/test-times.tsv.
 """
 
@@ -15,6 +16,7 @@ import signal
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
+from fnmatch import fnmatchcase
 from pathlib import Path
 
 from discovery import Test, build
@@ -28,6 +30,12 @@ TARGET = ROOT / os.environ.get("CARGO_TARGET_DIR", "target")
 JOBS = min(3 * len(os.sched_getaffinity(0)), 16)
 # The number of turns of `danso_testing::lock`.
 CLUSTER_JOBS = 3
+# These take minutes. They start first, so that the other tests do not end long before them.
+LONGEST = [
+    "danso/it languages::oracle::models_in_four_languages_agree_with_brute_force",
+    "danso/it oracle::every_kind_of_fault_is_written_as_a_test_*",
+    "danso-workloads custom::pairs::tests::verdicts_are_those_of_brute_force",
+]
 
 # Clippy uses the processor time that clusters leave. It has its own folder, which Cargo locks.
 CLIPPY = "nice -n 19 cargo clippy --workspace --all-targets --locked --quiet --target-dir"
@@ -78,7 +86,8 @@ def parse_arguments() -> argparse.Namespace:
 
 def main() -> int:
     arguments = parse_arguments()
-    found = TOOLS + build(ROOT, "test" if arguments.full else "dev")
+    profile = "test" if arguments.full else os.environ.get("DANSO_TEST_PROFILE", "dev")
+    found = TOOLS + build(ROOT, profile)
     short = ShortSuite(ROOT / "ci/runner/short-suite.toml", [test for test in found if not test.is_nightly])
     patterns = [f"*{text}*" for text in arguments.texts or [""]]
     named = matching([test for test in found if not test.is_nightly], patterns)
@@ -87,6 +96,7 @@ def main() -> int:
         print(*(test.name for test in tests), sep="\n")
         return 0
 
+    tests.sort(key=lambda test: not any(fnmatchcase(test.name, pattern) for pattern in LONGEST))
     with_clusters, slow = short.with_clusters, short.slow
     if arguments.full or arguments.texts:
         with_clusters, slow = named, set()
