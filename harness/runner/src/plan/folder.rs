@@ -96,7 +96,7 @@ impl FolderContents {
                 let content = if path.exists() && !path.is_file() {
                     Content::Other("not a regular file")
                 } else {
-                    // It may be a test, so whoever uses it must report that it cannot be read.
+                    // An unreadable file counts as a test, so that the caller reports the error.
                     recognize::content(&name).unwrap_or(Content::Test { base: None })
                 };
                 match content {
