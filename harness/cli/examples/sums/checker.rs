@@ -1,9 +1,7 @@
-//! Additions are positive, so the sum that one process reads never shrinks.
-
-use std::collections::BTreeMap;
+//! Additions are positive, so the sum never shrinks.
 
 use danso::prelude::*;
-use danso::vocab::{Anomaly, Finding, History, Limits, Mark};
+use danso::vocab::{Anomaly, Finding, History, Limits, Mark, Op};
 
 pub(crate) struct NeverShrinks;
 
@@ -13,28 +11,28 @@ impl Checker for NeverShrinks {
     }
 
     fn decides(&self) -> &'static str {
-        "whether a process reads a smaller sum than before"
+        "whether a read returns a smaller sum than an earlier one"
     }
 
     fn check(&self, history: &History, _: &Limits) -> Finding {
-        let mut last_reads = BTreeMap::new();
+        let mut largest: Option<(Op<'_>, i64)> = None;
         for read in history.ops().filter(|op| op.f() == "read" && op.is_ok()) {
             let Some(sum) = read.ret().and_then(|sum| sum.int()) else {
                 return Finding::unknown(self.name(), format!("{read} returned no number"));
             };
-            if let Some((earlier, larger)) = last_reads.insert(read.process(), (read.id(), sum))
-                && larger > sum
-            {
+            let (earlier, larger) = largest.filter(|(_, it)| *it >= sum).unwrap_or((read, sum));
+            if sum < larger && earlier.res_rank() < read.inv_rank() {
                 let anomaly = Anomaly::new("shrinking-sum", format!("{larger} became {sum}"))
-                    .with(Mark::right(earlier, "the larger sum"))
+                    .with(Mark::right(earlier.id(), "the larger sum"))
                     .with(Mark::wrong(read.id(), "the smaller sum"));
-                let ops = vec![read.id(), earlier];
+                let ops = vec![read.id(), earlier.id()];
                 return Finding::invalid(self.name(), vec![Anomaly { ops, ..anomaly }]);
             }
+            largest = Some((earlier, larger));
         }
-        if last_reads.is_empty() {
+        if largest.is_none() {
             return Finding::unknown(self.name(), "no read succeeded");
         }
-        Finding::valid(self.name(), "no process saw the sum shrink")
+        Finding::valid(self.name(), "the sum never shrank")
     }
 }
