@@ -11,15 +11,18 @@ from typing import Literal
 
 from discovery import Test
 
-Outcome = Literal["passed", "failed", "skipped", "deferred"]
+Outcome = Literal["passed", "failed", "skipped", "shortened", "deferred"]
 
 # The files to which `danso_testing` appends lines of the form TEST, tab, TEXT.
-LOGS = ("DANSO_SKIP_LOG", "DANSO_RETRY_LOG", "DANSO_DEFER_LOG")
+LOGS = ("DANSO_SKIP_LOG", "DANSO_RETRY_LOG", "DANSO_DEFER_LOG", "DANSO_SHORTENED_LOG")
 
 
 @dataclass(frozen=True)
 class Result:
-    """A test that is skipped in part counts as skipped. A deferred one has not run; its output is the reason."""
+    """A test that is skipped in part counts as skipped. A shortened one has passed a part of its random cases.
+
+    A deferred one has not run; its output is the reason.
+    """
 
     test: Test
     outcome: Outcome
@@ -62,7 +65,7 @@ class Executor:
             began = time.monotonic()
             status, output, processor_seconds = self._execute(test, environment)
             seconds = time.monotonic() - began
-            skips, retries, deferrals = map(_texts, logs.values())
+            skips, retries, deferrals, shortenings = map(_texts, logs.values())
 
         outcome: Outcome = "passed"
         if deferrals:
@@ -75,6 +78,8 @@ class Executor:
         elif test.is_rust and re.findall(r"^test result: ok\. (\d+) passed", output, re.MULTILINE)[-1:] != ["1"]:
             outcome = "failed"
             output += "\nthe binary did not report that it ran this test"
+        elif shortenings:
+            outcome = "shortened"
         return Result(test, outcome, output, skips, retries, seconds, processor_seconds)
 
     def _execute(self, test: Test, environment: dict[str, str]) -> tuple[int, str, float]:

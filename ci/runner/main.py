@@ -2,6 +2,7 @@
 
   ci/test               the short suite of ci/runner/short-suite.toml, with the build of `cargo run`
   ci/test --full        all tests and all their random cases, with optimized checkers, and Clippy
+  ci/test --rest        the same, without the tests that passed with all their cases in the last call
   ci/test hunt:: sagas  the tests whose names contain one of these texts, with clusters or without
 
 DANSO_TEST_PROFILE=test gives the short suite the build of `--full`, which saves one build if both are run.
@@ -22,10 +23,11 @@ from pathlib import Path
 from discovery import Test, build
 from execution import Executor, Result
 from selection import SelectionError, ShortSuite, matching
-from summary import Summary
+from summary import Summary, passed_whole
 
 ROOT = Path(__file__).resolve().parents[2]
 TARGET = ROOT / os.environ.get("CARGO_TARGET_DIR", "target")
+TIMES = TARGET / "test-times.tsv"
 # Many tests without clusters wait for other processes too.
 JOBS = min(3 * len(os.sched_getaffinity(0)), 16)
 # The number of turns of `danso_testing::lock`.
@@ -77,6 +79,7 @@ def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser("ci/test", description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     size = parser.add_mutually_exclusive_group()
     size.add_argument("--full", action="store_true", help="run the full suite")
+    size.add_argument("--rest", action="store_true", help="run what the last call left of the full suite")
     size.add_argument("--quick", action="store_true", help="run the short suite; this is the default")
     parser.add_argument("--list", action="store_true", help="only print the names of the tests")
     parser.add_argument("--timeout", type=float, default=1800, metavar="SECONDS", help="kill a test after this time")
@@ -86,28 +89,30 @@ def parse_arguments() -> argparse.Namespace:
 
 def main() -> int:
     arguments = parse_arguments()
-    profile = "test" if arguments.full else os.environ.get("DANSO_TEST_PROFILE", "dev")
+    is_full = arguments.full or arguments.rest
+    done = passed_whole(TIMES) if arguments.rest else set()
+    profile = "test" if is_full else os.environ.get("DANSO_TEST_PROFILE", "dev")
     found = TOOLS + build(ROOT, profile)
     short = ShortSuite(ROOT / "ci/runner/short-suite.toml", [test for test in found if not test.is_nightly])
     patterns = [f"*{text}*" for text in arguments.texts or [""]]
     named = matching([test for test in found if not test.is_nightly], patterns)
-    tests = [test for test in found if test.name in named]
+    tests = [test for test in found if test.name in named and test.name not in done]
     if arguments.list:
         print(*(test.name for test in tests), sep="\n")
         return 0
 
     tests.sort(key=lambda test: not any(fnmatchcase(test.name, pattern) for pattern in LONGEST))
     with_clusters, slow = short.with_clusters, short.slow
-    if arguments.full or arguments.texts:
+    if is_full or arguments.texts:
         with_clusters, slow = named, set()
     summary = Summary(len(tests), nightly=len(matching(found, patterns) - named))
     for test in tests:
         if test.name in slow:
             summary.add(Result(test, "deferred"))
-    environment = os.environ | {"DANSO_CASES_DIVISOR": str(1 if arguments.full else short.cases_divisor)}
+    environment = os.environ | {"DANSO_CASES_DIVISOR": str(1 if is_full else short.cases_divisor)}
     executor = Executor(environment, arguments.timeout)
     run([test for test in tests if test.name not in slow], with_clusters, executor, summary)
-    summary.write_times(TARGET / "test-times.tsv")
+    summary.write_times(TIMES)
     return 0 if summary.finish() else 1
 
 

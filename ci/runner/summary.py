@@ -11,6 +11,12 @@ from execution import Result
 SECONDS_BETWEEN_LINES = 15
 
 
+def passed_whole(times: Path) -> set[str]:
+    """The tests that passed with all their cases, according to a table that `Summary.write_times` has written."""
+    rows = (line.split("\t") for line in times.read_text().splitlines())
+    return {name for _, _, outcome, name in rows if outcome == "passed"}
+
+
 class Summary:
     """Collects results from any number of threads."""
 
@@ -56,6 +62,6 @@ class Summary:
             if result.outcome == "failed":
                 print(f"FAILED   {result.test.name}")
         retried = sum(bool(result.retries) for result in ran)
-        print(f"{counts['passed']} passed, {counts['failed']} failed, {counts['skipped']} skipped")
+        print(f"{counts['passed'] + counts['shortened']} passed, {counts['failed']} failed, {counts['skipped']} skipped")
         print(f"{retried} retried, {counts['deferred']} left to --full, {self._nightly} left to ci/nightly")
         return counts["failed"] == 0 and len(self._results) == self._total

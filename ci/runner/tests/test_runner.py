@@ -3,6 +3,7 @@
 import contextlib
 import io
 import os
+import tempfile
 import unittest
 from pathlib import Path
 
@@ -10,17 +11,19 @@ import discovery
 from execution import Executor
 from main import run
 from selection import SelectionError, matching
-from summary import Summary
+from summary import Summary, passed_whole
 
 PASS = "echo 'test result: ok. 1 passed; 0 failed'"
 CLUSTER = f'[ -z "$DANSO_DEFER_LOG" ] || {{ echo t >>"$DANSO_DEFER_LOG"; exit 101; }}; {PASS}'
 
 
-def suite(with_clusters=(), timeout=300, **scripts):
+def suite(with_clusters=(), timeout=300, times=None, **scripts):
     tests = [discovery.Test(name, ["sh", "-c", script], Path(), is_rust=True) for name, script in scripts.items()]
     with contextlib.redirect_stdout(io.StringIO()) as output:
         summary = Summary(len(tests), nightly=0)
         run(tests, set(with_clusters), Executor(dict(os.environ), timeout), summary)
+        if times:
+            summary.write_times(times)
         return summary.finish(), output.getvalue()
 
 
@@ -36,6 +39,20 @@ class Runner(unittest.TestCase):
         self.assertTrue(passed)
         self.assertIn("skipped  1 requiring etcd\nretried  again: missed\n", output)
         self.assertIn("2 passed, 0 failed, 1 skipped\n1 retried, 1 left to --full", output)
+
+    def test_the_rest_is_whatever_has_not_passed_with_all_its_cases(self):
+        with tempfile.TemporaryDirectory() as folder:
+            times = Path(folder, "times.tsv")
+            _, output = suite(
+                times=times,
+                whole=PASS,
+                part=f'echo t >>"$DANSO_SHORTENED_LOG"; {PASS}',
+                left=CLUSTER,
+                lacking=f'echo t >>"$DANSO_SKIP_LOG"; {PASS}',
+                bad="false",
+            )
+            self.assertEqual(passed_whole(times), {"whole"})
+        self.assertIn("2 passed, 1 failed, 1 skipped", output)
 
     def test_a_test_fails_unless_it_reports_success(self):
         skip_then_fail = 'echo t >>"$DANSO_SKIP_LOG"; false'

@@ -1,5 +1,5 @@
-//! The logs of skips, retries and deferrals, which `main.py` or `count-skips` of `ci/runner`
-//! creates and reads.
+//! The logs of skips, retries, deferrals and shortened tests, which `main.py` or `count-skips` of
+//! `ci/runner` creates and reads.
 
 use std::fs::OpenOptions;
 use std::io::Write;

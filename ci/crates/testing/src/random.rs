@@ -1,5 +1,9 @@
 //! The number and the seed of the cases of randomized tests.
 
+use std::sync::Once;
+
+use crate::log;
+
 fn variable(name: &str) -> Option<u64> {
     let text = std::env::var(name).ok()?;
     Some(text.parse().unwrap_or_else(|_| panic!("{name} must be a number, not `{text}`")))
@@ -7,7 +11,14 @@ fn variable(name: &str) -> Option<u64> {
 
 /// The part of `count` cases that runs: all, unless `ci/test` sets `DANSO_CASES_DIVISOR`.
 pub fn reduced(count: u64) -> u64 {
-    count.div_ceil(variable("DANSO_CASES_DIVISOR").unwrap_or(1))
+    static LOGGED: Once = Once::new();
+    let divisor = variable("DANSO_CASES_DIVISOR").unwrap_or(1);
+    if divisor > 1 {
+        LOGGED.call_once(|| {
+            log::append("DANSO_SHORTENED_LOG", &log::test_name(), "runs a part of its cases")
+        });
+    }
+    count.div_ceil(divisor)
 }
 
 /// Whether only a part of the usual cases runs.
