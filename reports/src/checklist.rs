@@ -53,7 +53,7 @@ impl Checklist {
 impl Property {
     fn from_finding(finding: &Finding, doubts: &[Doubt]) -> Property {
         let is_own = |doubt: &&Doubt| {
-            finding.verdict == Verdict::Unknown && finding.reason.contains(&doubt.reason)
+            finding.verdict == Verdict::Unknown && doubt.findings.contains(&finding.checker)
         };
         Property {
             verdict: Some(finding.verdict),

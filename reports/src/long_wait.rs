@@ -12,7 +12,7 @@ const MIN_LENGTH: Duration = Duration::from_secs(120);
 
 /// A time shortly after the load of such a run; `None` for any other run.
 pub(crate) fn start(record: &Record<'_>) -> Option<Time> {
-    let closing = record.timeline.phase(Phase::Closing)?;
+    let closing = record.timeline.first_phase(Phase::Closing)?;
     let load = closing.since_start();
     let is_long = record.history.end().since_start() > (load * LOAD_FACTOR).max(MIN_LENGTH);
     is_long.then(|| closing + load / 10)

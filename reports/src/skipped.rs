@@ -40,7 +40,7 @@ pub(crate) fn recommendation(record: &Record<'_>) -> Option<&'static str> {
     }
     let rounds = danso_record::notes::late::Round::intact(record.history);
     let is_pending = rounds.last().is_some_and(|(.., round)| round.backlog.is_pending);
-    let closing = record.timeline.phase(Phase::Closing)?;
+    let closing = record.timeline.first_phase(Phase::Closing)?;
     let has_waited = rounds.last().is_some_and(|(time, ..)| *time - closing >= LONG_WAIT);
     (is_pending || has_waited)
         .then_some("--skip-idle tests long timers in seconds: use it with a longer expect.deadline")

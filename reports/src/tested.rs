@@ -1,10 +1,12 @@
 //! What was tested, in words: the rows of a section of the page, and a line for the terminal.
 
+use std::collections::BTreeSet;
+
 use danso_record::notes::Recorded;
 use danso_record::notes::inspection::AssertionsRead;
-use danso_record::notes::recovery::Recovery;
 use danso_record::{Record, inert, stat};
 use danso_vocab::History;
+use danso_vocab::plan::Observation;
 use danso_vocab::results::FaultReport;
 use danso_vocab::words::counted;
 
@@ -92,16 +94,31 @@ pub(crate) fn not_reached(record: &Record<'_>) -> Vec<String> {
         judgement.faults.iter().filter(move |it| is(it)).map(|it| format!("{} {}", it.id, it.kind))
     };
     let never_ok = judgement.counts.iter().filter(|(_, counts)| counts.ok == 0).map(|(f, _)| f);
-    let recovery = Recovery::from_history(record.history).unwrap_or_default();
-    let not_again = recovery.overall().filter(|(_, attempts)| attempts.ok == 0);
     let all = [
         listed("never injected", faults(|it| it.start.is_none())),
         listed("no observed effect", faults(|it| it.start.is_some() && !it.took_effect())),
         listed("never succeeded", never_ok),
-        listed("no success after healing", not_again.map(|(f, _)| f)),
+        listed("no success after healing", without_later_success(record).into_iter()),
         listed("never held", never_held(record.history).into_iter()),
     ];
     all.into_iter().flatten().collect()
+}
+
+/// The kinds of operations that succeeded only before the last fault had healed.
+fn without_later_success<'h>(record: &Record<'h>) -> BTreeSet<&'h str> {
+    let has_all_requests =
+        record.plan.is_some_and(|plan| plan.observations.contains(&Observation::Obligations));
+    let healed = record.judgement.faults.iter().filter_map(|fault| fault.stop).max();
+    let Some(healed) = healed.filter(|_| has_all_requests) else { return BTreeSet::new() };
+    let mut kinds = BTreeSet::new();
+    for op in record.history.ops().filter(|op| op.is_ok()) {
+        if op.inv_time() < healed {
+            kinds.insert(op.f());
+        } else {
+            kinds.remove(op.f());
+        }
+    }
+    kinds
 }
 
 /// The messages of the `sometimes` and `reachable` assertions that never held.

@@ -17,6 +17,7 @@ use danso_vocab::{
     Call, Generator, OpSpec, ParamError, ParamSpec, Params, Rng, Step, Value, WorkerInfo, Workload,
 };
 
+use crate::end_of_run::EndOfRun;
 use crate::generators::weighted;
 use crate::levels::{self, Levels, RequiredLevels};
 use crate::mix;
@@ -34,6 +35,10 @@ pub const WORKLOAD: Workload = Workload {
     closing: |params, info| LEVELS.read_keys(params, info),
     checkers: |params| LEVELS.checkers(params, || models::append_log()),
 };
+
+pub(crate) fn end_of_run(params: &Params) -> EndOfRun {
+    levels::end_of_run(params).with_replaced_keys()
+}
 
 const LEVELS: Levels = Levels { usual: "linearizable", checker: "append-log" };
 

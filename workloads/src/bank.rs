@@ -13,6 +13,7 @@ use danso_vocab::{
 };
 
 use crate::closing::FinalRead;
+use crate::end_of_run::EndOfRun;
 use crate::generators::weighted;
 use crate::mix;
 
@@ -30,6 +31,10 @@ pub const WORKLOAD: Workload = Workload {
         vec![Box::new(if overdrawn { bank.overdrawn() } else { bank }) as Box<dyn Checker>]
     },
 };
+
+pub(crate) fn end_of_run(_: &Params) -> EndOfRun {
+    EndOfRun::default()
+}
 
 const OPS: &[OpSpec] = &[
     OpSpec {

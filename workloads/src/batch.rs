@@ -9,6 +9,8 @@
 //! **Closing.** One worker processes what is left, and reads the result: all records that were
 //! added, each once. The load does not read it, since it shows a record only once it is processed.
 
+use crate::end_of_run::{EndOfRun, Repetition};
+
 use std::time::Duration;
 
 use danso_checkers::accounting::SetFull;
@@ -27,6 +29,14 @@ pub const WORKLOAD: Workload = Workload {
     closing: |params, info| Ok(Box::new(BatchClosing::new(params, info)?)),
     checkers: |_| vec![Box::new(SetFull::new().apart_from(&["claim", "finish"]))],
 };
+
+pub(crate) fn end_of_run(_: &Params) -> EndOfRun {
+    EndOfRun {
+        repetition: Some(Repetition::OF_JOBS),
+        forbids_duplicates: true,
+        ..EndOfRun::default()
+    }
+}
 
 const OPS: &[OpSpec] = &[
     OpSpec { f: "add", about: "add a record to the job", reads: false },

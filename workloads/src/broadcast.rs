@@ -11,6 +11,7 @@ use danso_vocab::{
     Workload,
 };
 
+use crate::end_of_run::EndOfRun;
 use crate::generators::weighted;
 use crate::levels::{self, Levels};
 use crate::mix;
@@ -26,6 +27,10 @@ pub const WORKLOAD: Workload = Workload {
     closing,
     checkers,
 };
+
+pub(crate) fn end_of_run(params: &Params) -> EndOfRun {
+    levels::end_of_run(params)
+}
 
 const OPS: &[OpSpec] = &[
     OpSpec { f: "broadcast", about: "send the value to all nodes", reads: false },

@@ -12,6 +12,7 @@ use danso_vocab::{
     Workload,
 };
 
+use crate::end_of_run::EndOfRun;
 use crate::generators::weighted;
 use crate::lists::ListsAsReads;
 use crate::mix;
@@ -31,6 +32,10 @@ pub const WORKLOAD: Workload = Workload {
     closing: rounds::final_reads,
     checkers: |params| staleness(params).into_iter().collect(),
 };
+
+pub(crate) fn end_of_run(_: &Params) -> EndOfRun {
+    EndOfRun::default().with_replaced_keys()
+}
 
 /// The checker of the promised bound.
 fn staleness(params: &Params) -> Option<Box<dyn Checker>> {

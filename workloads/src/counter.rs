@@ -11,6 +11,7 @@ use danso_vocab::{
 };
 
 use crate::closing::FinalRead;
+use crate::end_of_run::EndOfRun;
 use crate::generators::weighted;
 use crate::levels::{self, Levels, RequiredLevels};
 use crate::mix;
@@ -32,6 +33,10 @@ pub const WORKLOAD: Workload = Workload {
     },
     checkers: |params| LEVELS.checkers(params, || models::counter(0)),
 };
+
+pub(crate) fn end_of_run(params: &Params) -> EndOfRun {
+    levels::end_of_run(params)
+}
 
 /// Nothing is subtracted.
 const LEVELS: Levels = Levels { usual: "linearizable", checker: "g-counter" };

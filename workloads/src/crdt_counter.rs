@@ -12,10 +12,12 @@ use danso_vocab::{
     Workload,
 };
 
+use crate::end_of_run::EndOfRun;
 use crate::generators::weighted;
 use crate::levels::{self, Levels};
 use crate::mix;
 use crate::replicas::{self, SETTLE};
+use crate::used_keys::KeyPlace;
 
 /// The workload.
 pub const WORKLOAD: Workload = Workload {
@@ -28,6 +30,10 @@ pub const WORKLOAD: Workload = Workload {
     closing,
     checkers,
 };
+
+pub(crate) fn end_of_run(params: &Params) -> EndOfRun {
+    EndOfRun { converges: true, keys: Some(KeyPlace::Call), ..levels::end_of_run(params) }
+}
 
 const OPS: &[OpSpec] = &[
     OpSpec { f: "add", about: "add the number, which may be negative", reads: false },

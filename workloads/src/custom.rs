@@ -17,6 +17,7 @@ mod creation;
 mod definition;
 mod documents;
 mod earlier;
+mod end;
 mod keys;
 mod model;
 mod names;
@@ -35,6 +36,7 @@ use schemars::{Schema, SchemaGenerator};
 #[doc(hidden)]
 pub use self::creation::Creation;
 pub use self::definition::{Definition, Operation};
+pub(crate) use self::end::end_of_run;
 pub use self::model::{builtin_model, program_level, validate_model};
 #[doc(hidden)]
 pub use self::pair_list::PairList;

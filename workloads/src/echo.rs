@@ -1,9 +1,10 @@
 //! Workload `echo`: send a value to a node; the node must return the same value.
 
 use danso_checkers::accounting::Echo;
-use danso_vocab::{Call, OpSpec, Workload};
+use danso_vocab::{Call, OpSpec, Params, Workload};
 
 use crate::closing::FinalRead;
+use crate::end_of_run::EndOfRun;
 use crate::generators::draw;
 
 /// The workload.
@@ -16,6 +17,10 @@ pub const WORKLOAD: Workload = Workload {
     closing: |_, info| Ok(Box::new(FinalRead::once(info, echo(info.worker.into())))),
     checkers: |_| vec![Box::new(Echo)],
 };
+
+pub(crate) fn end_of_run(_: &Params) -> EndOfRun {
+    EndOfRun::default()
+}
 
 fn echo(number: u64) -> Call {
     Call::new("echo", format!("please echo {number}"))

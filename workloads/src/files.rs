@@ -4,9 +4,10 @@
 //! are lists: every reader gets exactly what was written last, complete.
 
 use danso_checkers::models::cas_register;
-use danso_vocab::{Call, OpSpec, ParamSpec, Value, Workload};
+use danso_vocab::{Call, OpSpec, ParamSpec, Params, Value, Workload};
 
 use crate::cache::UniqueWrites;
+use crate::end_of_run::EndOfRun;
 use crate::optional::{DELETE, FINAL_READS};
 use crate::rounds::{self, KEY_DIST};
 
@@ -20,6 +21,10 @@ pub const WORKLOAD: Workload = Workload {
     closing: rounds::final_reads,
     checkers: |_| vec![cas_register(Value::Nil)],
 };
+
+pub(crate) fn end_of_run(_: &Params) -> EndOfRun {
+    EndOfRun::default().with_replaced_keys()
+}
 
 /// The greatest number of records in a file.
 const MAX_RECORDS: i64 = 12;

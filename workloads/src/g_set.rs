@@ -3,9 +3,10 @@
 //! other levels. Valid only if the target's client sends its requests to the node it
 //! was assigned and to no other.
 
-use danso_vocab::{OpSpec, ParamSpec, Value, Workload};
+use danso_vocab::{OpSpec, ParamSpec, Params, Value, Workload};
 
 use crate::broadcast::{UniqueAdds, checkers, closing};
+use crate::end_of_run::EndOfRun;
 use crate::levels;
 use crate::replicas::SETTLE;
 
@@ -20,6 +21,10 @@ pub const WORKLOAD: Workload = Workload {
     closing,
     checkers,
 };
+
+pub(crate) fn end_of_run(params: &Params) -> EndOfRun {
+    levels::end_of_run(params)
+}
 
 const OPS: &[OpSpec] = &[
     OpSpec { f: "add", about: "add the value", reads: false },

@@ -21,6 +21,7 @@ use danso_vocab::{
     Workload,
 };
 
+use crate::end_of_run::EndOfRun;
 use crate::generators::weighted;
 use crate::{mix, optional};
 use consumers::{ConsumerClosing, ConsumerGenerator};
@@ -44,6 +45,10 @@ pub const WORKLOAD: Workload = Workload {
         judge.into_iter().map(|judge| judge as Box<dyn danso_vocab::Checker>).collect()
     },
 };
+
+pub(crate) fn end_of_run(_: &Params) -> EndOfRun {
+    EndOfRun { forbids_duplicates: true, mixed_kind: Some("txn"), ..EndOfRun::of_consumers() }
+}
 
 const OPS: &[OpSpec] = &[
     OpSpec { f: "send", about: "append the message; its offset", reads: false },

@@ -9,6 +9,7 @@ use danso_vocab::{
 };
 
 use crate::closing::FinalReads;
+use crate::end_of_run::EndOfRun;
 use crate::generators::weighted;
 use crate::mix;
 
@@ -25,6 +26,10 @@ pub const WORKLOAD: Workload = Workload {
     },
     checkers: |_| vec![Box::new(Leader::new().linearizable())],
 };
+
+pub(crate) fn end_of_run(_: &Params) -> EndOfRun {
+    EndOfRun::default()
+}
 
 const OPS: &[OpSpec] = &[
     OpSpec { f: "campaign", about: "become leader if there is none: the term", reads: false },

@@ -24,6 +24,8 @@ use danso_vocab::{
 };
 
 use crate::closing::RETRY_DELAY;
+use crate::closing_round::first_value;
+use crate::end_of_run::EndOfRun;
 use crate::nodes;
 
 /// The workload.
@@ -33,12 +35,16 @@ pub const WORKLOAD: Workload = Workload {
     ops: OPS,
     params: PARAMS,
     generator: |params, info| Ok(Box::new(Holder::new(params, info)?)),
-    closing: |params, info| Ok(Box::new(Holder::new(params, info)?.closing())),
+    closing: |params, info| Ok(Box::new(Holder::new(params, info)?.closing(first_value(params)))),
     checkers: |params| {
         let checker = tolerance(params).map(|it| Box::new(Lease::new(it)) as Box<dyn Checker>);
         checker.into_iter().collect()
     },
 };
+
+pub(crate) fn end_of_run(_: &Params) -> EndOfRun {
+    EndOfRun::default()
+}
 
 const OPS: &[OpSpec] = &[
     OpSpec {
@@ -173,11 +179,12 @@ impl Holder {
         })
     }
 
-    fn closing(self) -> Holder {
-        let expire =
-            (self.info.worker == 0 && self.ttl <= MAX_AWAITED_TTL).then_some(Ending::Expire);
+    fn closing(self, first: i64) -> Holder {
+        let expire = (first == 0 && self.info.worker == 0 && self.ttl <= MAX_AWAITED_TTL)
+            .then_some(Ending::Expire);
         let revoke = self.info.is_first_at_home().then_some(Ending::Revoke);
-        Holder { remaining: Some(expire.into_iter().chain(revoke).collect()), ..self }
+        let remaining = Some(expire.into_iter().chain(revoke).collect());
+        Holder { remaining, key: first.unsigned_abs(), ..self }
     }
 
     /// Decides how long the next lease is renewed, and how it ends; false if there is none.

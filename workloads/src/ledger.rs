@@ -13,6 +13,8 @@ use danso_vocab::{
 };
 
 use crate::closing::{FinalRead, FinalReads};
+use crate::closing_round::first_value;
+use crate::end_of_run::EndOfRun;
 use crate::generators::weighted;
 use crate::mix;
 
@@ -23,9 +25,13 @@ pub const WORKLOAD: Workload = Workload {
     ops: OPS,
     params: PARAMS,
     generator: |params, info| Ok(Box::new(LedgerGenerator::new(params, info)?)),
-    closing: |_, info| Ok(Box::new(LedgerClosing::new(info))),
+    closing: |params, info| Ok(Box::new(LedgerClosing::new(info, first_value(params)))),
     checkers: |_| checker().into_iter().collect(),
 };
+
+pub(crate) fn end_of_run(_: &Params) -> EndOfRun {
+    EndOfRun::default()
+}
 
 fn checker() -> Option<Box<dyn Checker>> {
     let made = danso_checkers::find("hash-chain")?.checker(&Default::default());
@@ -94,9 +100,9 @@ struct LedgerClosing {
 }
 
 impl LedgerClosing {
-    fn new(info: WorkerInfo) -> LedgerClosing {
+    fn new(info: WorkerInfo, first: i64) -> LedgerClosing {
         // The load has no negative coins.
-        let spend = FinalReads::new(info, vec![Call::new("spend", [-1, 0])]);
+        let spend = FinalReads::new(info, vec![Call::new("spend", [-1 - first, 0])]);
         let read = FinalRead::once(info, Call::new("read", ()));
         LedgerClosing { spend, read, height: 0, blocks: 0, stuck: 0 }
     }
@@ -166,7 +172,7 @@ mod tests {
     #[test]
     fn the_chain_is_read_after_a_last_spend() {
         let info = WorkerInfo { worker: 0, workers: 4, nodes: 4 };
-        let (mut closing, mut rng) = (LedgerClosing::new(info), Rng::new(1));
+        let (mut closing, mut rng) = (LedgerClosing::new(info, 0), Rng::new(1));
         let (spend, read) = (Call::new("spend", [-1, 0]), Call::new("read", ()));
         assert_eq!(closing.next(&mut rng), Step::Invoke(spend.clone()));
         closing.observe(&spend, &Outcome::Ok(2.into()));
@@ -180,7 +186,7 @@ mod tests {
         }
         assert_eq!(closing.next(&mut rng), Step::Done);
         // A node that is stuck is not read for ever.
-        let mut closing = LedgerClosing::new(info);
+        let mut closing = LedgerClosing::new(info, 0);
         closing.observe(&spend, &Outcome::Ok(9.into()));
         let mut reads = 0;
         while closing.next(&mut rng) != Step::Done {
@@ -190,7 +196,7 @@ mod tests {
             }
         }
         assert_eq!(reads, 1 + MAX_IDLE_READS);
-        let mut other = LedgerClosing::new(WorkerInfo { worker: 1, ..info });
+        let mut other = LedgerClosing::new(WorkerInfo { worker: 1, ..info }, 0);
         assert_eq!(other.next(&mut rng), Step::Invoke(Call::new("read", ())));
     }
 }

@@ -4,7 +4,7 @@
 //! | levels | final reads |
 //! | --- | --- |
 //! | `linearizable` | every object, at any node |
-//! | `eventual`, `last-write`, `all` | every object at every node, in rounds (`late.rs`), or several times during `settle` and once after it |
+//! | `eventual`, `last-write`, `all` | every object at every node, in rounds (`end_of_run.rs`), or several times during `settle` and once after it |
 //! | the others, such as `causal` | every object by every client, at once: each session continues where its last operation ended |
 //!
 //! A workload that checks a level in its own way names it as its usual one. All other levels are
@@ -16,6 +16,7 @@ use danso_checkers::CheckerSpec;
 use danso_vocab::{Call, Checker, Generator, ParamError, ParamSpec, Params, Value, WorkerInfo};
 
 use crate::closing::FinalReads;
+use crate::end_of_run::{Bound, EndOfRun, Repetition};
 use crate::every_node;
 use crate::mix::bad;
 use crate::replicas::{self, SETTLE};
@@ -58,6 +59,34 @@ pub(crate) fn converging(given: &Value) -> Option<&'static str> {
     let names = || names.split(|c: char| !(c.is_alphanumeric() || c == '-' || c == '+'));
     let levels = [("last-write", "last-write"), ("eventual", "eventual"), ("all", "eventual")];
     levels.into_iter().find(|(name, _)| names().any(|it| it == *name)).map(|(_, level)| level)
+}
+
+/// That of a workload whose level says whether effects may be late.
+pub(crate) fn end_of_run(params: &Params) -> EndOfRun {
+    let converges = converging(params.get(NAME)).is_some();
+    EndOfRun {
+        bound: Some(Bound::SETTLE),
+        repetition: converges.then_some(Repetition::OF_REPLICAS),
+        converges,
+        ..EndOfRun::default()
+    }
+}
+
+/// The parameters of the checkers that find out what a round lacks: without the levels that waiting
+/// cannot repair, which may take long to decide.
+pub fn measuring(params: &Params) -> Params {
+    fn narrow(params: &mut BTreeMap<String, Value>) {
+        if let Some(level) = params.get(NAME).and_then(converging) {
+            params.insert(NAME.to_owned(), level.into());
+            params.remove(STALENESS.name);
+        }
+    }
+    let mut all = params.all().clone();
+    narrow(&mut all);
+    if let Some(Value::Map(of_model)) = all.get_mut("params") {
+        narrow(of_model);
+    }
+    Params::stored(all)
 }
 
 /// How the levels of the objects of a workload are decided.

@@ -2,8 +2,8 @@
 //! [`WORKLOADS`].
 //!
 //! A workload is data: its operations, parameters, a generator, a closing generator and checkers.
-//! To add one, write a module with a constant of type [`Workload`] and list it here; the tests
-//! below check that it follows the rules.
+//! To add one, write a module with a constant of type [`Workload`] and a function `end_of_run`, and list it
+//! here; the tests below check that it follows the rules.
 
 pub mod append;
 pub mod bank;
@@ -17,12 +17,12 @@ pub mod crdt_counter;
 pub mod crdt_set;
 pub mod custom;
 pub mod echo;
+pub mod end_of_run;
 mod every_node;
 pub mod files;
 pub mod g_set;
 pub mod generators;
 pub mod kafka;
-pub mod late;
 pub mod leader;
 pub mod lease;
 pub mod ledger;
@@ -35,6 +35,7 @@ mod nodes;
 mod optional;
 pub mod phantom;
 pub mod queue;
+mod read_back;
 pub mod register;
 mod replicas;
 mod rounds;
@@ -53,42 +54,67 @@ pub mod watch;
 mod write_once;
 pub mod write_skew;
 
-use danso_vocab::Workload;
+pub use closing_round::{Round, after_closings};
+use danso_vocab::{Params, Workload};
+use end_of_run::EndOfRun;
+pub use levels::measuring;
 pub use mix::mix_without;
 pub use optional::{is_optional, promises_final_reads, stored_params};
-pub use used_keys::UsedKeys;
+pub use used_keys::{KeyPlace, UsedKeys};
 
-/// All bundled workloads.
-pub const WORKLOADS: &[&Workload] = &[
-    &register::WORKLOAD,
-    &append::WORKLOAD,
-    &set::WORKLOAD,
-    &counter::WORKLOAD,
-    &bank::WORKLOAD,
-    &queue::WORKLOAD,
-    &unique_ids::WORKLOAD,
-    &saga_orders::WORKLOAD,
-    &batch::WORKLOAD,
-    &shop::WORKLOAD,
-    &cache::WORKLOAD,
-    &files::WORKLOAD,
-    &ledger::WORKLOAD,
-    &lock::WORKLOAD,
-    &leader::WORKLOAD,
-    &crdt_counter::WORKLOAD,
-    &crdt_set::WORKLOAD,
-    &echo::WORKLOAD,
-    &broadcast::WORKLOAD,
-    &g_set::WORKLOAD,
-    &kafka::WORKLOAD,
-    &txn_list_append::WORKLOAD,
-    &txn_rw_register::WORKLOAD,
-    &write_skew::WORKLOAD,
-    &long_fork::WORKLOAD,
-    &phantom::WORKLOAD,
-    &watch::WORKLOAD,
-    &lease::WORKLOAD,
-];
+type Declare = fn(&Params) -> EndOfRun;
+
+/// Lists the modules of the bundled workloads.
+macro_rules! bundled {
+    ($($module:ident,)*) => {
+        /// All bundled workloads.
+        pub const WORKLOADS: &[&Workload] = &[$(&$module::WORKLOAD),*];
+
+        /// The name and the declaration of each, and of the workloads that a test file describes.
+        const ENDS: &[(&str, Declare)] = &[
+            $(($module::WORKLOAD.name, $module::end_of_run),)*
+            (custom::NAME, custom::end_of_run),
+            (saga::NAME, saga::end_of_run),
+        ];
+    };
+}
+
+bundled! {
+    register,
+    append,
+    set,
+    counter,
+    bank,
+    queue,
+    unique_ids,
+    saga_orders,
+    batch,
+    shop,
+    cache,
+    files,
+    ledger,
+    lock,
+    leader,
+    crdt_counter,
+    crdt_set,
+    echo,
+    broadcast,
+    g_set,
+    kafka,
+    txn_list_append,
+    txn_rw_register,
+    write_skew,
+    long_fork,
+    phantom,
+    watch,
+    lease,
+}
+
+/// What the workload of this name declares. That of a program declares nothing.
+pub fn end_of_run(name: &str, params: &Params) -> EndOfRun {
+    let declaration = ENDS.iter().find(|(own, _)| *own == name);
+    declaration.map(|(_, declare)| declare(params)).unwrap_or_default()
+}
 
 /// The workload of this name.
 pub fn find(name: &str) -> Option<&'static Workload> {

@@ -26,6 +26,7 @@ use danso_vocab::{
 };
 
 use crate::closing::FinalReads;
+use crate::end_of_run::EndOfRun;
 use crate::mix;
 
 /// The workload.
@@ -53,6 +54,10 @@ pub const WORKLOAD: Workload = Workload {
         vec![Box::new(LeaseLock::new(u64::try_from(lease).unwrap_or(u64::MAX)))]
     },
 };
+
+pub(crate) fn end_of_run(_: &Params) -> EndOfRun {
+    EndOfRun::default()
+}
 
 const OPS: &[OpSpec] = &[
     OpSpec {
@@ -162,6 +167,8 @@ struct LockGenerator {
     held: Option<HeldLock>,
     /// The lock that was just acquired, and its token.
     got: Option<(Value, Option<i64>)>,
+    /// The same for the last one, until its release has been invoked.
+    unreleased: Option<(Value, Option<i64>)>,
 }
 
 impl LockGenerator {
@@ -189,6 +196,7 @@ impl LockGenerator {
             step: info.workers.max(1).into(),
             held: None,
             got: None,
+            unreleased: None,
         })
     }
 
@@ -196,6 +204,11 @@ impl LockGenerator {
         let ttl = i64::try_from(self.lease.as_millis()).unwrap_or(i64::MAX);
         let arg = Value::from_entries([("owner", self.owner.clone()), ("ttl-ms", ttl.into())]);
         Call::new("acquire", arg).on(lock)
+    }
+
+    fn release(&self, lock: Value, token: Option<i64>) -> Call {
+        let owner = || Value::from_entries([("owner", self.owner.clone())]);
+        Call::new("release", token.map_or_else(owner, Value::Int)).on(lock)
     }
 
     /// What a holder does when it has finished. One whose lock has no token may not expire, so it
@@ -254,11 +267,15 @@ impl Generator for LockGenerator {
                 self.held = next.map(|plan| HeldLock { lock: lock.clone(), token, plan });
                 self.write(lock, token)
             }
-            HolderAction::Release => {
-                let owner = || Value::from_entries([("owner", self.owner.clone())]);
-                Step::Invoke(Call::new("release", token.map_or_else(owner, Value::Int)).on(lock))
-            }
+            HolderAction::Release => Step::Invoke(self.release(lock, token)),
         }
+    }
+
+    // One that relies on its lock until it releases it must not keep it while its lease may expire.
+    fn wind_down(&mut self) -> Option<Call> {
+        let (lock, token) = self.unreleased.take().filter(|_| !self.may_skip_release)?;
+        (self.got, self.held) = (None, None);
+        Some(self.release(lock, token))
     }
 
     fn observe(&mut self, call: &Call, outcome: &Outcome) {
@@ -266,7 +283,9 @@ impl Generator for LockGenerator {
             ("acquire", Outcome::Ok(ret)) if ret.bool() != Some(false) => {
                 let token = ret.get("token").unwrap_or(ret).int();
                 self.got = call.key.clone().map(|lock| (lock, token));
+                self.unreleased.clone_from(&self.got);
             }
+            ("release", _) => self.unreleased = None,
             // After a write that failed or has an unknown outcome the worker does not write again.
             // With `held-until = "release"`, or without a token, it still releases the lock.
             ("write", Outcome::Fail(_) | Outcome::Info(_)) => {
@@ -385,5 +404,20 @@ mod tests {
         let wrong = [("held-until".to_owned(), "ever".into())].into();
         let wrong = Params::complete(PARAMS, &wrong).unwrap();
         assert!((WORKLOAD.generator)(&wrong, info).is_err());
+    }
+
+    #[test]
+    fn a_holder_that_relies_on_its_lock_releases_it_when_the_load_ends() {
+        for (until, releases) in [("release", true), ("lease", false)] {
+            let given = [("held-until".to_owned(), until.into())].into();
+            let params = Params::complete(WORKLOAD.params, &given).unwrap();
+            let mut holder =
+                LockGenerator::new(&params, WorkerInfo { worker: 0, workers: 1, nodes: 1 })
+                    .unwrap();
+            assert_eq!(holder.wind_down(), None);
+            holder.observe(&holder.acquire("a".into()), &Outcome::Ok(7.into()));
+            assert_eq!(holder.wind_down(), releases.then(|| Call::new("release", 7).on("a")));
+            assert_eq!(holder.wind_down(), None);
+        }
     }
 }

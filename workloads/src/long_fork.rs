@@ -16,6 +16,7 @@ use danso_vocab::{
 };
 
 use crate::closing::FinalRead;
+use crate::end_of_run::EndOfRun;
 use crate::txns::{self, REGISTERS};
 
 /// The workload.
@@ -43,6 +44,10 @@ pub const WORKLOAD: Workload = Workload {
         txns::checker(REGISTERS, params).into_iter().collect()
     },
 };
+
+pub(crate) fn end_of_run(_: &Params) -> EndOfRun {
+    EndOfRun::of_transactions()
+}
 
 const CONSISTENCY: &str = "consistency";
 

@@ -5,8 +5,9 @@
 //! transaction has searched for: only a serializable system must. `txns` describes how workers stay on
 //! the same values; there the values are the keys.
 
-use danso_vocab::{OpSpec, ParamSpec, Value, Workload};
+use danso_vocab::{OpSpec, ParamSpec, Params, Value, Workload};
 
+use crate::end_of_run::EndOfRun;
 use crate::txns::{
     self, CONSISTENCY, KEY_DIST, KEYS, LENGTH, MIN_LENGTH, ReadAll, TxnGenerator, WRITES_PER_KEY,
 };
@@ -28,6 +29,10 @@ pub const WORKLOAD: Workload = Workload {
     closing: |_, info| Ok(Box::new(ReadAll::new(info, read))),
     checkers: |params| txns::checker("closed-predicate", params).into_iter().collect(),
 };
+
+pub(crate) fn end_of_run(_: &Params) -> EndOfRun {
+    EndOfRun::of_transactions()
+}
 
 const PARAMS: &[ParamSpec] = &[CONSISTENCY, KEYS, KEY_DIST, MIN_LENGTH, LENGTH, WRITES_PER_KEY];
 

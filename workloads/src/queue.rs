@@ -13,7 +13,7 @@
 //! that distinguishes a lost message from one that is still in flight. A drain that leaves messages
 //! behind is repeated for `drain-timeout` seconds; messages that remain after that are stuck. So
 //! `drain-timeout` must be longer than a message stays invisible. Without it, the drains are repeated
-//! in rounds (`late.rs`).
+//! in rounds (`end_of_run.rs`).
 //!
 //! **Guarantees.** `guarantee` says how often a message is delivered. With `at-most-once` a message
 //! is acknowledged on delivery, and losses are not checked; otherwise it is redelivered until
@@ -29,6 +29,7 @@ use danso_vocab::{
     Workload,
 };
 
+use crate::end_of_run::{Bound, EndOfRun, Repetition};
 use crate::generators::weighted;
 use crate::mix;
 
@@ -42,6 +43,20 @@ pub const WORKLOAD: Workload = Workload {
     closing: |params, info| Ok(Box::new(QueueClosing::new(params, info)?)),
     checkers: |params| vec![Box::new(checker(params).unwrap_or(delivery(Guarantee::AtLeastOnce)))],
 };
+
+pub(crate) fn end_of_run(params: &Params) -> EndOfRun {
+    let guarantee = params.get("guarantee").str();
+    EndOfRun {
+        bound: Some(Bound {
+            name: "drain-timeout",
+            unit: Duration::from_secs(1),
+            in_rounds: 2.into(),
+        }),
+        repetition: Some(Repetition { consumes: true, ..Repetition::OF_JOBS }),
+        forbids_duplicates: matches!(guarantee, Some("at-most-once" | "exactly-once")),
+        ..EndOfRun::default()
+    }
+}
 
 const OPS: &[OpSpec] = &[
     OpSpec { f: "enqueue", about: "put a message into the partition", reads: false },

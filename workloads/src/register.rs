@@ -32,6 +32,7 @@ use danso_vocab::{
     WorkerInfo, Workload,
 };
 
+use crate::end_of_run::EndOfRun;
 use crate::generators::weighted;
 use crate::levels::{self, Levels, RequiredLevels};
 use crate::mix;
@@ -54,6 +55,11 @@ pub const WORKLOAD: Workload = Workload {
     },
     checkers,
 };
+
+pub(crate) fn end_of_run(params: &Params) -> EndOfRun {
+    let retries_keys = !write_once::is_requested(params).is_ok_and(|it| it);
+    EndOfRun { retries_keys, ..levels::end_of_run(params).with_replaced_keys() }
+}
 
 const LEVELS: Levels = Levels { usual: "linearizable", checker: "eventual-register" };
 

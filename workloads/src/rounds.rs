@@ -9,6 +9,8 @@ use danso_vocab::{
 
 use crate::every_node::{self, EveryNode};
 use crate::mix::{self, bad};
+use crate::read_back::ReadBack;
+use crate::used_keys;
 
 /// The most keys in use at a time.
 pub(crate) const MAX_KEYS: i64 = 100_000;
@@ -96,19 +98,26 @@ pub(crate) fn final_reads(
     params: &Params,
     info: WorkerInfo,
 ) -> Result<Box<dyn Generator>, ParamError> {
-    let make = || ReadRounds::new(params).map(|reads| Box::new(reads) as Box<dyn Generator>);
-    match every_node::is_requested(params)? {
-        true => Ok(Box::new(EveryNode::new(every_node::share(info).collect(), &make)?)),
-        false => make(),
+    let (keys, is_everywhere) = (used_keys::given(params), every_node::is_requested(params)?);
+    let make = || -> Result<Box<dyn Generator>, ParamError> {
+        Ok(match keys {
+            Some(keys) if is_everywhere => Box::new(ReadBack::all(keys)),
+            Some(keys) => Box::new(ReadBack::share(keys, info)),
+            None => Box::new(ReadRounds::new(params)?),
+        })
+    };
+    if is_everywhere {
+        return Ok(Box::new(EveryNode::new(every_node::share(info).collect(), &make)?));
     }
+    make()
 }
 
 /// If the load deletes keys, the final reads end only after this many absent keys in a row.
 const MIN_ABSENT_WITH_DELETES: u64 = 64;
 
-/// The final reads of a worker: reads every key once, round by round, until a round shows
-/// nothing. The worker does not know how many rounds the load went through, but the load wrote to
-/// every round it began. If it may have deleted all keys of a round, several must show nothing.
+/// The final reads of a worker that does not know the keys of the load, as in a simulation: reads every
+/// key once, round by round, until a round shows nothing. The load wrote to every round it began.
+/// If it may have deleted all keys of a round, several must show nothing.
 struct ReadRounds {
     keys: u64,
     next: u64,

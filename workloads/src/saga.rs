@@ -22,8 +22,9 @@ use danso_vocab::{
     Workload,
 };
 
-use self::closing::{Closing, Sagas};
+use self::closing::{Closing, Load};
 use crate::custom::{ValueGenerator, ValueSpec};
+use crate::end_of_run::{self, EndOfRun};
 
 /// The name of the workload.
 pub const NAME: &str = "saga";
@@ -80,6 +81,14 @@ pub const PARAMS: &[ParamSpec] = &[
     key("export", "whether files have whole sagas, or a window of time"),
     key(ASK_OUTCOME, "whether the client has the operation outcome"),
 ];
+
+pub(crate) fn end_of_run(_: &Params) -> EndOfRun {
+    EndOfRun {
+        closing: end_of_run::Closing::Watches,
+        forbids_duplicates: true,
+        ..EndOfRun::default()
+    }
+}
 
 const fn with_ops(ops: &'static [OpSpec]) -> Workload {
     Workload {
@@ -189,8 +198,7 @@ struct Shared {
 enum Phase {
     /// The engine may ask for a closing generator before the load. It has nothing to read.
     Unstarted,
-    /// With whether a `start` did not return the id that the server chose.
-    Load(Sagas, bool),
+    Load(Load),
     Closing(Box<Closing>),
 }
 
@@ -220,7 +228,7 @@ impl SagaRun {
     pub fn load(&self, info: WorkerInfo) -> Box<dyn Generator> {
         let mut phase = self.phase();
         if matches!(*phase, Phase::Unstarted) {
-            *phase = Phase::Load(Sagas::new(), false);
+            *phase = Phase::Load(Load::default());
         }
         let values = self.0.settings.start.clone().map(|spec| ValueGenerator::new(spec, info));
         Box::new(Starter { run: self.clone(), worker: info.worker, started: 0, values })
@@ -229,8 +237,8 @@ impl SagaRun {
     /// The generator of a worker after all faults have healed.
     pub fn closing(&self, info: WorkerInfo) -> Box<dyn Generator> {
         let mut phase = self.phase();
-        if let Phase::Load(sagas, has_unnamed) = &mut *phase {
-            let closing = Closing::new(std::mem::take(sagas), *has_unnamed, info.workers, &self.0);
+        if let Phase::Load(load) = &mut *phase {
+            let closing = Closing::new(std::mem::take(load), info.workers, &self.0);
             *phase = Phase::Closing(Box::new(closing));
         }
         Box::new(Closer { run: self.clone(), worker: info.worker as usize })
@@ -261,7 +269,10 @@ impl Generator for Starter {
 
     fn observe(&mut self, call: &Call, outcome: &Outcome) {
         let (mut phase, settings) = (self.run.phase(), &self.run.0.settings);
-        let Phase::Load(sagas, has_unnamed) = &mut *phase else { return };
+        if let Phase::Closing(closing) = &mut *phase {
+            *phase = Phase::Load(closing.resume_load());
+        }
+        let Phase::Load(Load { sagas, has_unnamed, .. }) = &mut *phase else { return };
         let named = match (&call.key, outcome) {
             (Some(key), _) => Some((key.clone(), outcome.clone())),
             (None, Outcome::Ok(result)) => {

@@ -23,6 +23,7 @@ use danso_vocab::{
     Workload,
 };
 
+use crate::end_of_run::{self, EndOfRun};
 use crate::generators::weighted;
 use crate::mix;
 
@@ -39,6 +40,14 @@ pub const WORKLOAD: Workload = Workload {
         vec![sagas(Definition::orders(recovery(params).unwrap_or_default()))]
     },
 };
+
+pub(crate) fn end_of_run(_: &Params) -> EndOfRun {
+    EndOfRun {
+        closing: end_of_run::Closing::Waits,
+        forbids_duplicates: true,
+        ..EndOfRun::default()
+    }
+}
 
 const OPS: &[OpSpec] = &[
     OpSpec {

@@ -6,7 +6,7 @@
 //! elements; a target should be able to return that many.
 //!
 //! **Closing.** After everything has healed, every node is read until it answers, in rounds
-//! (`late.rs`) or once more after `settle` ms: the last read is the final read of the node.
+//! (`end_of_run.rs`) or once more after `settle` ms: the last read is the final read of the node.
 //!
 //! **Checks.** `judge` selects what is judged: the `final` reads (as Jepsen's `set`), `all` reads
 //! (`set-full`), or all reads as `linearizable` ones, none of which may be stale. `consistency` selects
@@ -20,6 +20,7 @@ use danso_vocab::{
 use crate::broadcast::UniqueAdds;
 use crate::closing::FinalRead;
 use crate::closing_round::Round;
+use crate::end_of_run::{EndOfRun, Repetition};
 use crate::every_node::at_every_home;
 use crate::levels::{self, Levels, RequiredLevels};
 use crate::{mix, replicas};
@@ -48,6 +49,14 @@ pub const WORKLOAD: Workload = Workload {
         _ => LEVELS.checkers(params, || Box::new(Set)),
     },
 };
+
+pub(crate) fn end_of_run(params: &Params) -> EndOfRun {
+    let (mut end, judge) = (levels::end_of_run(params), params.get("judge").str());
+    if params.get(levels::NAME).is_nil() && judge != Some("linearizable") {
+        end.repetition = Some(Repetition::OF_REPLICAS);
+    }
+    EndOfRun { forbids_duplicates: matches!(judge, Some("all" | "linearizable")), ..end }
+}
 
 /// The parameter `judge` selects what is checked by default.
 const LEVELS: Levels = Levels { usual: "", checker: "g-set" };

@@ -3,7 +3,7 @@
 //! The list may lag, but a client sees its own orders, and what it has seen stays there. Worker *w* of
 //! *n* places the orders *w*, *w* + *n*, *w* + 2*n*…: none twice.
 //!
-//! **Closing.** One worker places a last order and lists all orders, in rounds (`late.rs`) or
+//! **Closing.** One worker places a last order and lists all orders, in rounds (`end_of_run.rs`) or
 //! `settle` ms later. Only the last list is complete: every earlier one may lack orders.
 
 use std::collections::BTreeMap;
@@ -17,7 +17,8 @@ use danso_vocab::{
 
 use crate::broadcast::UniqueAdds;
 use crate::closing::FinalRead;
-use crate::closing_round::Round;
+use crate::closing_round::{self, Round};
+use crate::end_of_run::EndOfRun;
 
 /// The workload.
 pub const WORKLOAD: Workload = Workload {
@@ -33,6 +34,10 @@ pub const WORKLOAD: Workload = Workload {
         checkers
     },
 };
+
+pub(crate) fn end_of_run(_: &Params) -> EndOfRun {
+    EndOfRun::of_consumers()
+}
 
 /// What a client sees of its own orders.
 const SESSIONS: &str = "read-your-writes,monotonic-reads";
@@ -76,7 +81,7 @@ impl ShopClosing {
     fn new(params: &Params, info: WorkerInfo) -> Result<ShopClosing, ParamError> {
         let settle = params.millis("settle", 0..=10_000)?;
         Ok(ShopClosing {
-            order: -1,
+            order: -1 - closing_round::first_value(params),
             placed: info.worker != 0 || Round::from_params(params) == Some(Round::Later),
             settle: (info.worker == 0).then_some(settle),
             list: match info.worker {

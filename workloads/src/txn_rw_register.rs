@@ -4,12 +4,14 @@
 //! the last write, not those before it. Lists reveal more: use `txn-list-append` for systems that can
 //! append. `txns` describes keys and values.
 
-use danso_vocab::{OpSpec, ParamSpec, Value, Workload};
+use danso_vocab::{OpSpec, ParamSpec, Params, Value, Workload};
 
+use crate::end_of_run::EndOfRun;
 use crate::txns::{
     self, ANOMALIES, CONSISTENCY, KEY_DIST, KEYS, LENGTH, MIN_LENGTH, REGISTERS, ReadAll,
     TxnGenerator, WRITES_PER_KEY,
 };
+use crate::used_keys::KeyPlace;
 
 /// The workload.
 pub const WORKLOAD: Workload = Workload {
@@ -28,6 +30,10 @@ pub const WORKLOAD: Workload = Workload {
     closing: |_, info| Ok(Box::new(ReadAll::new(info, txns::read))),
     checkers: |params| txns::checker(REGISTERS, params).into_iter().collect(),
 };
+
+pub(crate) fn end_of_run(_: &Params) -> EndOfRun {
+    EndOfRun { keys: Some(KeyPlace::MicroOperations), ..EndOfRun::of_transactions() }
+}
 
 const PARAMS: &[ParamSpec] = &[
     CONSISTENCY,

@@ -1,9 +1,10 @@
 //! Workload `unique-ids`: request ids from every node; no id may be returned twice.
 
 use danso_checkers::models;
-use danso_vocab::{Call, OpSpec, Workload};
+use danso_vocab::{Call, OpSpec, Params, Workload};
 
 use crate::closing::FinalRead;
+use crate::end_of_run::EndOfRun;
 use crate::generators::draw;
 
 /// The workload.
@@ -16,3 +17,7 @@ pub const WORKLOAD: Workload = Workload {
     closing: |_, info| Ok(Box::new(FinalRead::once(info, Call::new("generate", ())))),
     checkers: |_| vec![models::unique_ids()],
 };
+
+pub(crate) fn end_of_run(_: &Params) -> EndOfRun {
+    EndOfRun::default()
+}

@@ -1,17 +1,25 @@
-//! [`UsedKeys`]: restricts the closing reads of a run to the keys that its load invoked.
+//! [`UsedKeys`]: the keys that the load of a run has invoked. The closing operations must read back each
+//! written one.
 //!
 //! A system may answer a read of any other key with an error, which says nothing about the run.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use danso_vocab::{Call, Generator, NodeId, Outcome, Params, Rng, Step, Value};
+use danso_vocab::{Call, Generator, NodeId, Op, Outcome, Params, Rng, Step, Value};
 
-use crate::custom::{self, Definition};
+/// The parameter that tells closing generators the keys. No test file can have it.
+const KEYS: &str = "used keys";
+
+/// The keys in parameters from [`UsedKeys::add_to`].
+pub(crate) fn given(params: &Params) -> Option<&[Value]> {
+    params.get(KEYS).list()
+}
 
 /// Where the calls of a workload have their keys.
-#[derive(Clone, Copy)]
-enum Place {
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum KeyPlace {
+    /// Each has at most one.
     Call,
     /// In each `[f key value]` of a transaction.
     MicroOperations,
@@ -20,24 +28,15 @@ enum Place {
 /// The keys that the workers of one run have invoked.
 #[derive(Clone)]
 pub struct UsedKeys {
-    place: Place,
-    keys: Arc<Mutex<BTreeSet<Value>>>,
+    place: KeyPlace,
+    /// With whether any call on it was not a plain read.
+    keys: Arc<Mutex<BTreeMap<Value, bool>>>,
 }
 
 impl UsedKeys {
-    /// `None` if the closing operations of this workload have no keys, need all of a fixed set of
-    /// them, or create their own.
-    pub fn new(workload: &str, params: &Params) -> Option<UsedKeys> {
-        // An object that the server has created must exist, even if the load never used it.
-        let closes =
-            |it: Definition| it.creation().is_none() && it.operations().iter().any(|op| op.closing);
-        let place = match workload {
-            "register" | "append" | "cache" | "files" | "crdt-set" | "crdt-counter" => Place::Call,
-            custom::NAME if Definition::parse(params.all()).is_ok_and(closes) => Place::Call,
-            "txn-list-append" | "txn-rw-register" | "write-skew" => Place::MicroOperations,
-            _ => return None,
-        };
-        Some(UsedKeys { place, keys: Arc::default() })
+    /// No keys so far.
+    pub fn new(place: KeyPlace) -> UsedKeys {
+        UsedKeys { place, keys: Arc::default() }
     }
 
     /// This generator of the load, whose keys are recorded.
@@ -50,17 +49,53 @@ impl UsedKeys {
         Box::new(Restricted { used: self.clone(), inner })
     }
 
-    fn keys(&self) -> MutexGuard<'_, BTreeSet<Value>> {
+    /// These parameters of closing generators, with the keys so far. The written ones come first.
+    pub fn add_to(&self, params: &Params) -> Params {
+        let mut keys = Vec::from_iter(self.keys().clone());
+        keys.sort_by_key(|(_, is_written)| !is_written);
+        let mut all = params.all().clone();
+        all.insert(KEYS.to_owned(), Value::List(keys.into_iter().map(|(key, _)| key).collect()));
+        Params::stored(all)
+    }
+
+    /// The keys that these recorded operations name; with `only_written`, without those that a transaction
+    /// only reads.
+    pub fn keys_of<'h>(
+        &self,
+        ops: impl Iterator<Item = Op<'h>>,
+        only_written: bool,
+    ) -> BTreeSet<Value> {
+        let mut keys = BTreeSet::new();
+        match self.place {
+            KeyPlace::Call => {
+                let distinct: BTreeMap<_, _> = ops.map(|op| (op.key_id(), op)).collect();
+                keys.extend(distinct.into_values().filter_map(|op| Some(op.key()?.into_owned())));
+            }
+            KeyPlace::MicroOperations => {
+                for arg in ops.map(|op| op.copies().0) {
+                    let is_read =
+                        |micro: &Value| micro.list().and_then(|it| it.first()?.str()) == Some("r");
+                    let all = arg.list().unwrap_or_default().iter();
+                    keys.extend(
+                        all.filter(|it| !only_written || !is_read(it)).filter_map(key_of).cloned(),
+                    );
+                }
+            }
+        }
+        keys
+    }
+
+    fn keys(&self) -> MutexGuard<'_, BTreeMap<Value, bool>> {
         self.keys.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// The part of a call that concerns used keys, if there is one.
     fn part(&self, call: &Call) -> Option<Call> {
         let keys = self.keys();
-        let is_used = |key: Option<&Value>| key.is_none_or(|key| keys.contains(key));
+        let is_used = |key: Option<&Value>| key.is_none_or(|key| keys.contains_key(key));
         match self.place {
-            Place::Call => is_used(call.key.as_ref()).then(|| call.clone()),
-            Place::MicroOperations => {
+            KeyPlace::Call => is_used(call.key.as_ref()).then(|| call.clone()),
+            KeyPlace::MicroOperations => {
                 let mut all = call.arg.list()?.to_vec();
                 all.retain(|micro| is_used(key_of(micro)));
                 (!all.is_empty()).then(|| Call { arg: all.into(), ..call.clone() })
@@ -93,12 +128,14 @@ impl Generator for Recording {
 
     // The load may end between drawing a call and invoking it, so only outcomes count.
     fn observe(&mut self, call: &Call, outcome: &Outcome) {
-        match self.used.place {
-            Place::Call => self.used.keys().extend(call.key.clone()),
-            Place::MicroOperations => {
-                let all = call.arg.list().unwrap_or_default();
-                self.used.keys().extend(all.iter().filter_map(key_of).cloned());
+        let keys = match self.used.place {
+            KeyPlace::Call => Vec::from_iter(&call.key),
+            KeyPlace::MicroOperations => {
+                call.arg.list().unwrap_or_default().iter().filter_map(key_of).collect()
             }
+        };
+        for key in keys {
+            *self.used.keys().entry(key.clone()).or_default() |= call.f != "read";
         }
         self.inner.observe(call, outcome);
     }
@@ -157,7 +194,8 @@ mod tests {
         let info = WorkerInfo { worker: 0, workers: 1, nodes: 1 };
         for workload in crate::WORKLOADS {
             let params = Params::complete(workload.params, &Default::default()).unwrap();
-            let Some(used) = UsedKeys::new(workload.name, &params) else { continue };
+            let keys_at = crate::end_of_run(workload.name, &params).keys;
+            let Some(used) = keys_at.map(UsedKeys::new) else { continue };
             let mut load = used.record((workload.generator)(&params, info).unwrap());
             let invoked = keys(&mut *load, 3);
             load.next(&mut Rng::new(2));

@@ -25,6 +25,8 @@ use danso_vocab::{
 use self::closing::FinalWatch;
 use self::watcher::Watcher;
 use self::writer::Writer;
+use crate::closing_round::first_value;
+use crate::end_of_run::EndOfRun;
 use crate::mix;
 
 /// The workload.
@@ -43,9 +45,15 @@ pub const WORKLOAD: Workload = Workload {
             _ => Box::new(watcher),
         })
     },
-    closing: |params, info| Ok(Box::new(FinalWatch::new(Settings::new(params)?, info))),
+    closing: |params, info| {
+        Ok(Box::new(FinalWatch::new(Settings::new(params)?, info, first_value(params))))
+    },
     checkers: |_| vec![Box::new(Watch)],
 };
+
+pub(crate) fn end_of_run(_: &Params) -> EndOfRun {
+    EndOfRun::default()
+}
 
 /// The operations of writers, then those of watchers.
 const OPS: &[OpSpec] = &[

@@ -9,9 +9,11 @@ use danso_vocab::{
     Workload,
 };
 
+use crate::end_of_run::EndOfRun;
 use crate::txns::{
     self, ANOMALIES, CONSISTENCY, KeyPool, LISTS, LogicalClock, ReadAll, WRITES_PER_KEY,
 };
+use crate::used_keys::KeyPlace;
 
 /// The workload.
 pub const WORKLOAD: Workload = Workload {
@@ -30,6 +32,10 @@ pub const WORKLOAD: Workload = Workload {
     closing: |_, info| Ok(Box::new(ReadAll::new(info, txns::read))),
     checkers: |params| txns::checker(LISTS, params).into_iter().collect(),
 };
+
+pub(crate) fn end_of_run(_: &Params) -> EndOfRun {
+    EndOfRun { keys: Some(KeyPlace::MicroOperations), ..EndOfRun::of_transactions() }
+}
 
 const PARAMS: &[ParamSpec] = &[
     CONSISTENCY,

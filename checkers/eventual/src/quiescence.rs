@@ -1,6 +1,5 @@
 //! [`Quiescence`]: when the updates of a key are over.
 
-use danso_vocab::event::note;
 use danso_vocab::{History, Op, OpId, Status, Time};
 
 /// When a key is quiet: all its updates are over and the closing phase, if there is one, began.
@@ -20,13 +19,8 @@ pub(super) struct Quiescence {
 impl Quiescence {
     /// The beginning of the closing phase, if the history marks it; no key is quiet before.
     pub(super) fn closing(history: &History) -> Quiescence {
-        let closing = history
-            .notes()
-            .find(|(_, _, n)| n.f == note::PHASE && n.value.str() == Some("closing"));
-        match closing {
-            Some((index, time, _)) => {
-                Quiescence { index: Some(index), time, ..Quiescence::default() }
-            }
+        match history.closing_phase() {
+            Some((index, time)) => Quiescence { index: Some(index), time, ..Quiescence::default() },
             None => Quiescence::default(),
         }
     }

@@ -47,7 +47,6 @@ use danso_checkers_common::finding::{FindingBuilder, anomaly};
 use danso_checkers_common::known::{Fit, KnownOps};
 use danso_checkers_common::limits::{CheckError, check_memory};
 use danso_checkers_common::spec::{Spec, whole};
-use danso_vocab::event::note;
 use danso_vocab::words::counted_as;
 use danso_vocab::{
     Anomaly, Checker, Evidence, Finding, History, Limits, Op, ParamSpec, Time, UnknownCause, Value,
@@ -98,10 +97,7 @@ impl Kafka {
 
     /// When the closing phase begins, if the history's notes mark it.
     fn closing(history: &History) -> Option<Time> {
-        let closing = |(_, time, note): (u32, Time, &danso_vocab::Note)| {
-            (note.f == note::PHASE && note.value.str() == Some("closing")).then_some(time)
-        };
-        history.notes().find_map(closing)
+        history.closing_phase().map(|(_, time)| time)
     }
 }
 

@@ -18,7 +18,6 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use danso_checkers_common::brief::brief;
-use danso_vocab::event::note;
 use danso_vocab::words::{counted, joined};
 use danso_vocab::{History, Op, OpId, Status, Time, Value};
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -75,9 +74,7 @@ impl<'h> Run<'h> {
     /// # Errors
     /// Why the history cannot be judged.
     pub(crate) fn read(history: &'h History, table: &'h SagaTable) -> Result<Run<'h>, String> {
-        let is_closing =
-            |it: &danso_vocab::Note| it.f == note::PHASE && it.value.str() == Some("closing");
-        let closing = history.notes().find_map(|(_, time, note)| is_closing(note).then_some(time));
+        let closing = history.closing_phase().map(|(_, time)| time);
         let last_start = history.ops().filter(|op| op.f() == "start").map(Op::inv_time).max();
         let mut run = Run {
             history,

@@ -94,8 +94,6 @@ pub struct Cluster {
     pub roles: Roles,
     /// The deadline of the plan, and what it does with idle time and half-open connections.
     pub rules: Rules,
-    /// When the injection of the first fault began.
-    pub(crate) first_fault: std::sync::OnceLock<danso_vocab::Time>,
     /// Whether a fault has begun that may break the connections of clients.
     pub(crate) has_disturbed_clients: std::sync::atomic::AtomicBool,
     /// Their processes.
@@ -176,7 +174,6 @@ impl Cluster {
         Ok(Cluster {
             roles: Roles::new(target.roles.clone()),
             rules: Rules::default(),
-            first_fault: std::sync::OnceLock::new(),
             has_disturbed_clients: false.into(),
             acknowledged: Acknowledged::default(),
             actions: ActionLog::default(),

@@ -11,7 +11,7 @@
 //! | [`target`] | the definition of one kind of system, its commands and its clients |
 //! | [`cluster`] | a running target: its members, leaders, logs and the user's checks |
 //! | [`nemesis`] | kinds of faults: drawing, injecting, healing, evidence |
-//! | `recovery` | whether the operations of the load work again after each fault |
+//! | `recovery` | connects the schedule with the monitor of recovery, and probes nodes for it |
 //! | [`schedule`] | prepares and carries out a plan's injections, and heals them |
 //! | [`mod@run`] | all phases of a run, in order, and the workers that drive clients |
 

@@ -9,12 +9,12 @@
 //! | `driver` | pairs of operations, in place of the load |
 //! | `interpreter`, `resilience` | workers that drive clients from generators, and their retries |
 //! | `observe`, `collect` | what a run keeps on its own: states of nodes, leaders, clocks, log files |
+//! | `end` | the closing operations and the checks, and the load again until operations work |
 //! | `rounds` | repeating the final reads and the checks while effects are missing |
-//! | `whole_deadline` | with `skip-idle`, letting the deadline pass before the last of these |
+//! | `timers` | letting the timers of the system expire before the last of these |
 //! | `confirmation` | the further reads that confirm a final state |
 //! | `inspect` | the user's checks, and the logs and assertions of nodes |
 //! | `commands` | reviews the placeholders of the user's commands before anything starts |
-//! | `recovery` | tests that operations work again after the last fault |
 //! | `remote` | what a run creates and removes on other machines |
 //!
 //! Client programs start once all nodes serve and their disks are synced. With `--check-live`, the
@@ -24,33 +24,33 @@
 //!
 //! Each round of final reads is a note, from which `danso_record::notes::late` derives how the wait
 //! ended, both for the run and for the judge. The results of checks, lines of logs and assertions
-//! become notes too. Of the operations of `recovery`, only the counts are recorded.
+//! become notes too.
 
 mod collect;
 mod commands;
 mod confirmation;
 mod driver;
+mod end;
 mod first_operations;
 mod inspect;
 mod interpreter;
 mod observe;
-mod outages;
 mod phases;
-mod recovery;
 mod rehearsal;
 mod remote;
 mod resilience;
 mod rounds;
 mod stages;
-mod whole_deadline;
+mod timers;
 mod workers;
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::atomic::AtomicBool;
-use std::sync::{Arc, Mutex, OnceLock, mpsc};
+use std::sync::{Arc, Mutex, mpsc};
 use std::time::{Duration, Instant};
 
+use danso_liveness::Obligations;
 use danso_record::notes::late::{Backlog, Wait};
 use danso_record::notes::{Phase, RunNote};
 pub use danso_record::planned::CLOSING_TIMEOUT;
@@ -61,9 +61,11 @@ use danso_vocab::{
     Call, Event, Generator, Name, NodeId, Note, Plan, Rng, Value, WorkerInfo, warning,
 };
 
+use self::end::Look;
+pub use danso_liveness::MAX_LOOKS;
+
+pub use self::end::{max_overtime, max_recovery_time};
 use self::first_operations::FirstOperations;
-use self::outages::FailedKeys;
-pub use self::recovery::max_overtime;
 use self::resilience::RetryPolicy;
 use crate::cluster::inspect::Inspection;
 use crate::cluster::inspect::assertions::Assertions;
@@ -79,6 +81,9 @@ use crate::target::{Connect, Member, Printed};
 
 /// Creates the generator of a worker.
 pub type Generators = Box<dyn Fn(WorkerInfo) -> Box<dyn Generator> + Send + Sync>;
+
+/// Creates the closing generator of a worker, in a run that has made this many earlier closing phases.
+pub type ClosingGenerators = Box<dyn Fn(WorkerInfo, u32) -> Box<dyn Generator> + Send + Sync>;
 
 /// Performs pairs of operations. It blocks.
 pub type PairLoad = Arc<dyn Fn(&mut dyn danso_vocab::driver::Driver) + Send + Sync>;
@@ -140,12 +145,14 @@ pub struct Setup {
     pub load: Generators,
     /// It takes the place of `load` and of the schedule.
     pub pairs: Option<PairLoad>,
+    /// What the system must show after each fault.
+    pub obligations: Obligations,
     /// Without it, a key is retried after healing only if the load chooses it again.
     pub with_key: Option<WithKey>,
     /// `None` if no operation has work that continues under an id.
     pub identify: Option<Identify>,
     /// What workers do after all faults are healed.
-    pub closing: Generators,
+    pub closing: ClosingGenerators,
     /// How long the closing operations may take beyond their own timeouts.
     pub closing_timeout: Duration,
     /// Whether they wait for effects up to a bound of their own, so that they must begin right after healing.
@@ -229,7 +236,8 @@ pub fn run(plan: &Plan, mut setup: Setup) -> Result<RunStats, RunError> {
     for node in NodeId::all(plan.target.nodes()) {
         std::fs::create_dir_all(run_dir.node(node)).map_err(folder(run_dir.node(node)))?;
     }
-    let recorder = Recorder::create(&run_dir.history(), setup.interrupt.clone())
+    let monitor = danso_liveness::Monitor::new(setup.obligations.clone());
+    let recorder = Recorder::create(&run_dir.history(), monitor, setup.interrupt.clone())
         .map_err(folder(run_dir.history()))?;
     if let Ok(now) = nix::time::clock_gettime(nix::time::ClockId::CLOCK_MONOTONIC) {
         let base = Duration::from(now).saturating_sub(recorder.base().elapsed());
@@ -263,7 +271,7 @@ pub fn run(plan: &Plan, mut setup: Setup) -> Result<RunStats, RunError> {
     let undo = Arc::new(undo);
     let plan = plan.clone();
     let (set_up, last_fault) = (AtomicBool::new(false), LastFault::default());
-    let recovery_watch = Arc::new(RecoveryWatch::new(&plan, &cluster, recorder.clone()));
+    let recovery_watch = Arc::new(RecoveryWatch::new(recorder.clone()));
     let controller = Controller {
         plan,
         setup,
@@ -274,11 +282,8 @@ pub fn run(plan: &Plan, mut setup: Setup) -> Result<RunStats, RunError> {
         set_up,
         last_fault,
         recovery_watch,
-        healed: OnceLock::new(),
-        uncounted: Mutex::default(),
-        time_for_first_calls: Mutex::default(),
+        look: Mutex::new(Look::first()),
         first_operations: Arc::default(),
-        failed_keys: Arc::default(),
         silent_nodes: Mutex::default(),
     };
     // The controller's sockets belong to the control party, so it runs on that party's runtime.
@@ -326,15 +331,9 @@ struct Controller {
     set_up: AtomicBool,
     last_fault: LastFault,
     recovery_watch: Arc<RecoveryWatch>,
-    healed: OnceLock<tokio::time::Instant>,
-    /// The time since then that does not count toward the deadline, such as that of checking final reads.
-    uncounted: Mutex<Duration>,
-    /// For how long calls may fail beyond the deadline, because it has passed without any. A system may begin
-    /// to recover only when it is called.
-    time_for_first_calls: Mutex<Duration>,
+    look: Mutex<Look>,
     /// The first operations of the load, while they are watched.
     first_operations: Arc<Mutex<Option<FirstOperations>>>,
-    failed_keys: Arc<Mutex<FailedKeys>>,
     /// The nodes whose stacks are taken at the end.
     silent_nodes: Mutex<SilentNodes>,
 }

@@ -22,6 +22,7 @@ mod timetable;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex};
 
+use danso_record::excuse;
 use danso_record::fault::resets_clients;
 use danso_record::fault_kind;
 use danso_record::notes::{Healed, Injected, LimitUse, NodeAtLimit, Recorded, RunNote};
@@ -71,11 +72,8 @@ pub(crate) async fn execute(schedule: Schedule, context: InjectionContext) {
     for (index, injection) in schedule.injections.into_iter().enumerate() {
         injections.spawn(execute_one(index, injection, context.clone()));
     }
-    let watching = async {
-        until(context.over.clone(), context.recovery_watch.watch_nodes(&context.cluster)).await;
-        context.recovery_watch.end_load();
-    };
-    tokio::join!(context.timetable.run(&context), watching);
+    context.timetable.run(&context).await;
+    until(context.over.clone(), std::future::pending::<()>()).await;
     while let Some(ended) = injections.join_next().await {
         if let Err(error) = ended {
             tracing::error!(%error, "an injection panicked");
@@ -129,12 +127,11 @@ async fn carry_out<'a>(
     let Some(Some(log_source)) = until(over(), waiting).await else { return Ok(()) };
     let inherited = sequences.predecessor(step).and_then(|step| step.injected.get()?.0.clone());
     let mut source = log_source.map(|node| Arc::new(Source::new(node))).or(inherited);
-    let (mut hit, mut nodes, mut in_force) = (None, None, None);
-    let begin_fault = || context.recovery_watch.begin_fault(injection.id);
+    let (mut hit, mut nodes) = (None, None);
     if let Some(at) = &step.trigger.point {
         let Some(reached) = context.reach(index, injection, at).await? else { return Ok(()) };
         *running = Some(sequences.keep_running());
-        in_force = Some(begin_fault());
+        context.recovery_watch.begin_fault(injection.id);
         if !at.hold.is_zero() && until(over(), sleep(at.hold)).await.is_none() {
             return Ok(());
         }
@@ -151,9 +148,14 @@ async fn carry_out<'a>(
     };
     if nodes.is_empty() && fault.nodes == Nodes::Speaker {
         // The source has no such peers.
+        if hit.is_some() {
+            context.recorder.record(&Event::Note(RunNote::FaultWithdrawn(injection.id).note()));
+        }
         return Ok(());
     }
-    let in_force = in_force.unwrap_or_else(begin_fault);
+    if hit.is_none() {
+        context.recovery_watch.begin_fault(injection.id);
+    }
     let active = context.inject(injection, nodes, hit).await?;
     *running = step.has_follow_ups().then(|| sequences.keep_running());
     let source = source.or_else(|| Some(Arc::new(Source::new(*active.nodes.first()?))));
@@ -168,7 +170,9 @@ async fn carry_out<'a>(
         false => until(over(), sequences.end_of_fault(step, injection.lasts, cluster)).await,
     };
     context.heal(injection, active).await;
-    in_force.end(cluster.excuses_recovery(injection, None));
+    if cluster.excuses_recovery(injection) {
+        context.recovery_watch.excuse();
+    }
     *lock(&context.last_fault) = Some((injection.id, context.recorder.now()));
     step.reach(When::Healed);
     Ok(())
@@ -246,7 +250,6 @@ impl InjectionContext {
         if let Err(error) = self.undo.intend(id, &fault.kind, &intent) {
             return Err(format!("the undo log cannot be written: {error}"));
         }
-        self.cluster.first_fault.get_or_init(|| self.recorder.now());
         let is_at_client = hit.as_ref().and_then(Hit::request).is_some_and(|held| held.has_client);
         if is_at_client || resets_clients(&fault.kind, &fault.args) {
             self.cluster.has_disturbed_clients.store(true, Ordering::Relaxed);
@@ -300,7 +303,7 @@ impl InjectionContext {
         let begun = Instant::now();
         match active.heal_with_evidence().await {
             Ok((effect, limited)) => {
-                self.record_limit(injection, &nodes, limited);
+                self.record_damage(injection, &nodes, limited);
                 tracing::info!("{} healed: {}", injection.id, effect.words);
                 let healed = Healed {
                     took_effect: effect.observed,
@@ -318,7 +321,7 @@ impl InjectionContext {
     }
 
     /// A platform does not report which nodes have reached a limit.
-    fn record_limit(
+    fn record_damage(
         &self,
         injection: &Injection,
         nodes: &[NodeId],
@@ -331,6 +334,8 @@ impl InjectionContext {
             };
             self.recorder.record(&Event::Note(limit.note()));
             self.cluster.limit_healed(injection.id, limit);
+        } else if excuse::may_need_operator(&injection.fault) && !nodes.is_empty() {
+            self.recorder.record(&Event::Note(self.cluster.dependents(injection.id, nodes).note()));
         }
     }
 

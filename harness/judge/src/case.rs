@@ -1,12 +1,13 @@
 //! [`Case`]: what the judge knows besides the findings of the checkers.
 
 use danso_record::anomaly::is_final_outage;
-use danso_record::excuse::{self, Excuse};
-use danso_record::notes::{LimitUse, Phase, Recorded};
-use danso_record::{Anomaly, Timeline, fault_kind};
+use danso_record::excuse::{self, Damage, Excuse};
+use danso_record::notes::{Dependents, LimitUse, Phase, Recorded};
+use danso_record::{Anomaly, Finding, Timeline, fault_kind};
 use danso_vocab::{History, Injection, NodeId, Plan, Time};
 
 use super::status::JudgedFault;
+use crate::liveness::Liveness;
 use crate::plan::Operation;
 
 /// A run, or a history without a plan.
@@ -18,6 +19,9 @@ pub(crate) struct Case<'a> {
     pub(crate) ops: &'a [Operation],
     pub(crate) faults: &'a [JudgedFault],
     pub(crate) interrupted: Option<&'a str>,
+    /// The findings that were not valid before the load resumed.
+    pub(crate) earlier: &'a [Finding],
+    pub(crate) liveness: Option<&'a Liveness>,
 }
 
 /// A fault that began.
@@ -26,8 +30,7 @@ pub(crate) struct Begun<'a> {
     pub(crate) report: &'a JudgedFault,
     /// From the earliest known time of its injection until it had healed, or the history ends.
     pub(crate) period: (Time, Time),
-    /// Who reached it, if it is a limit.
-    pub(crate) limit: Option<LimitUse>,
+    pub(crate) damage: Damage,
 }
 
 impl Begun<'_> {
@@ -38,11 +41,29 @@ impl Begun<'_> {
 
     /// As [`excuse::for_recovery`].
     pub(crate) fn excuses_recovery(&self, node: Option<NodeId>) -> Option<Excuse> {
-        excuse::for_recovery(&self.injection.fault, self.limit.as_ref(), node)
+        excuse::for_recovery(&self.injection.fault, &self.damage, node)
     }
 }
 
 impl<'a> Case<'a> {
+    /// A run of which nothing else is known.
+    pub(crate) fn new(
+        history: &'a History,
+        timeline: &'a Timeline<'a>,
+        plan: &'a Plan,
+    ) -> Case<'a> {
+        Case {
+            history,
+            timeline,
+            plan: Some(plan),
+            ops: &[],
+            faults: &[],
+            interrupted: None,
+            earlier: &[],
+            liveness: None,
+        }
+    }
+
     /// When an anomaly showed: with the end of a node, during its last operation, or at the end of the run.
     pub(crate) fn period_of(self, anomaly: &Anomaly) -> (Time, Time) {
         let last =
@@ -59,15 +80,19 @@ impl<'a> Case<'a> {
 
     /// The faults that began, in that order.
     pub(crate) fn begun(self) -> Vec<Begun<'a>> {
-        let limits = LimitUse::intact(self.history);
-        let limit_use = |injection: &Injection, report: &JudgedFault| {
-            if !fault_kind::is_limit(&injection.fault.kind) {
-                return None;
+        let (limits, dependents) =
+            (LimitUse::intact(self.history), Dependents::intact(self.history));
+        let damage = |injection: &Injection, report: &JudgedFault| {
+            if fault_kind::is_limit(&injection.fault.kind) {
+                return Damage::Limit(
+                    match limits.iter().find(|(.., it)| it.fault == report.id.0) {
+                        Some((.., limit)) => limit.clone(),
+                        None => LimitUse::unobserved(report.id, &report.nodes),
+                    },
+                );
             }
-            Some(match limits.iter().find(|(.., limit)| limit.fault == report.id.0) {
-                Some((.., limit)) => limit.clone(),
-                None => LimitUse::unobserved(report.id, &report.nodes),
-            })
+            let own = dependents.iter().find(|(.., it)| it.fault == report.id.0);
+            own.map_or(Damage::Anywhere, |(.., own)| Damage::At(own.clone()))
         };
         let planned = self.plan.into_iter().flat_map(|plan| &plan.schedule.injections);
         let begun = planned.zip(self.faults).filter_map(|(injection, report)| {
@@ -76,7 +101,7 @@ impl<'a> Case<'a> {
                 injection,
                 report,
                 period: (start, report.stop.unwrap_or(self.history.end())),
-                limit: limit_use(injection, report),
+                damage: damage(injection, report),
             })
         });
         let mut begun: Vec<_> = begun.collect();

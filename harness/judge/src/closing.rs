@@ -1,17 +1,22 @@
 //! Whether the closing operations have read back what the system holds.
 
+use crate::plan::end_of_run;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use danso_record::notes::Phase;
 use danso_vocab::plan::Promise;
 use danso_vocab::time::human;
-use danso_vocab::{Op, Plan, Time};
-use danso_workloads::{custom, late};
+use danso_vocab::{Op, Plan, Time, Value};
+use danso_workloads::UsedKeys;
+use danso_workloads::end_of_run::{Closing, EndOfRun};
 
 use super::case::Case;
 use super::errors::quoted;
 use super::system;
+
+const NO_READ: &str = "nothing reads back the keys that the workload has written: add an operation with `reads = true`, or a [[check]]";
 
 /// What they have left out.
 pub(crate) fn missing(case: Case<'_>, plan: &Plan) -> Vec<String> {
@@ -27,16 +32,17 @@ pub(crate) fn remarks(case: Case<'_>, plan: &Plan) -> Vec<String> {
             "the closing operations were stopped after {limit}, so some were not made"
         ));
     }
-    let period = case.timeline.phase(Phase::Closing).zip(case.timeline.phase(Phase::End));
+    let period =
+        case.timeline.first_phase(Phase::Closing).zip(case.timeline.first_phase(Phase::End));
     let Some((from, to)) = period else { return remarks };
-    let rules = plan.rules;
+    let (rules, end) = (plan.rules, end_of_run(plan));
     let mut failed = last_attempts(case, plan, from);
     failed.retain(|op| !op.is_ok());
-    if to - from >= rules.deadline && !failed.is_empty() && plan.workload.name != custom::NAME {
+    if to - from >= rules.deadline && !failed.is_empty() && end.closing != Closing::Insists {
         let (count, errors) = (failed.len(), quoted(failed.into_iter()));
         remarks.push(format!("{count} of the closing operations never succeeded{errors}"));
     }
-    if late::forbids_duplicates(&plan.workload.name, &plan.workload.params) {
+    if end.forbids_duplicates {
         let can_watch = rules.promise != Promise::Test && crate::plan::closing::can_watch(plan);
         let advice = if can_watch { " (set expect.deadline to watch longer)" } else { "" };
         let seconds = (to - from).as_secs_f64();
@@ -60,7 +66,8 @@ fn after_healing(case: Case<'_>, plan: &Plan) -> Option<String> {
     let total = closing().count();
     if total == 0 {
         let needs_none = system::judges_results(plan) || crate::plan::pairs::is_serial(plan);
-        if plan.workload.name != custom::NAME || !needs_none {
+        let may_have_none = matches!(end_of_run(plan).closing, Closing::Insists | Closing::Absent);
+        if !may_have_none || !needs_none {
             return Some("there are no closing operations".to_owned());
         }
         return not_recovered(case).map(|why| format!("after healing, {why}"));
@@ -93,19 +100,39 @@ fn stopped_closing(case: Case<'_>, plan: &Plan) -> Option<Time> {
     timed_out(case, plan)?.then_some(from)
 }
 
-/// The objects of a `[workload]` that no closing operation reached before the time limit.
+/// The keys with an acknowledged write that no closing operation has read back.
 fn unread_keys(case: Case<'_>, plan: &Plan) -> Option<String> {
-    let from = stopped_closing(case, plan).filter(|_| plan.workload.name == custom::NAME)?;
-    let [used, read] = [false, true].map(|is_closing| {
-        let ops =
-            case.history.ops().filter(|op| op.is_ok() && (op.inv_time() >= from) == is_closing);
-        ops.filter_map(Op::key).collect::<BTreeSet<_>>()
-    });
-    let (unread, all) = (used.difference(&read).count(), used.len());
-    let limit = human(limit(case, plan));
-    (unread > 0).then(|| {
-        format!("{unread} of {all} keys were not read back within {limit}: use fewer keys, or more clients")
-    })
+    let EndOfRun { closing: kind, keys: place, .. } = end_of_run(plan);
+    let (from, reads) = (case.timeline.phase(Phase::Closing)?, crate::plan::reads(plan));
+    let successes = || case.history.ops().filter(|op| op.is_ok());
+    let writes = || successes().filter(|op| op.inv_time() < from && !reads.contains(op.f()));
+    let closing = successes().filter(|op| op.inv_time() >= from);
+    let is_stopped = stopped_closing(case, plan).is_some();
+    let (written, read) = match kind {
+        Closing::Absent => {
+            let is_judged =
+                system::judges_results(plan) || crate::plan::pairs::list(plan).is_some();
+            let has_keys = writes().any(|op| op.key_id().is_some());
+            return (!is_judged && has_keys).then(|| NO_READ.to_owned());
+        }
+        // Otherwise each of them has succeeded. A key has none if they need an earlier call.
+        Closing::Insists => is_stopped.then(|| (keys(writes()), keys(closing)))?,
+        Closing::Tries | Closing::Waits | Closing::Watches => {
+            let used = UsedKeys::new(place?);
+            (used.keys_of(writes(), true), used.keys_of(closing, false))
+        }
+    };
+    let (unread, all) = (written.difference(&read).count(), written.len());
+    let why = if is_stopped {
+        format!(" within {}: use fewer keys, or more clients", human(limit(case, plan)))
+    } else {
+        quoted(case.history.ops().filter(|op| op.inv_time() >= from))
+    };
+    (unread > 0).then(|| format!("{unread} of {all} keys were not read back{why}"))
+}
+
+fn keys<'h>(ops: impl Iterator<Item = Op<'h>>) -> BTreeSet<Value> {
+    ops.filter_map(|op| Some(op.key()?.into_owned())).collect()
 }
 
 /// Whether the time limit stopped the last round of closing operations; `None` if they never ended.
@@ -132,7 +159,7 @@ fn answered(case: Case<'_>, plan: &Plan, from: Time) -> bool {
         return false;
     }
     // They only finish with a success, but each attempt may have another value.
-    if plan.workload.name == custom::NAME {
+    if end_of_run(plan).closing == Closing::Insists {
         return true;
     }
     let last = last_attempts(case, plan, from);

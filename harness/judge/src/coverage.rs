@@ -86,7 +86,7 @@ pub(crate) fn finding(case: Case<'_>, mut missing: Vec<String>) -> Finding {
         reasons.extend(unchecked::remarks(case));
     }
     reasons.extend(rarely_succeeded(history));
-    reasons.extend(recovery::remarks(case));
+    reasons.extend(recovery::measure::remarks(case));
     Finding::valid(NAME, reasons.join("; "))
 }
 

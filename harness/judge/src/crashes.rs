@@ -93,15 +93,22 @@ fn excuses_exit(fault: &Begun<'_>, node: NodeId) -> Option<Excuse> {
     if must_restart(fault.injection) {
         return None;
     }
-    excuse::for_exit(&fault.injection.fault, &fault.report.nodes, fault.limit.as_ref(), node)
+    excuse::for_exit(&fault.injection.fault, &fault.report.nodes, &fault.damage, node)
 }
 
-/// The doubt about a failure that an unobserved limit may explain.
-fn unobserved_limit(failure: &str, FaultReport { id, kind, .. }: &FaultReport) -> Assessment {
-    Assessment::Gap(format!(
-        "{failure}, and danso could not observe whether a node had reached the limit of fault {id} \
-         ({kind}), which would allow that"
-    ))
+/// The doubt about a failure that this fault may explain.
+fn doubtful(failure: &str, FaultReport { id, kind, .. }: &FaultReport) -> Assessment {
+    Assessment::Gap(if fault_kind::is_limit(kind) {
+        format!(
+            "{failure}, and danso could not observe whether a node had reached the limit of fault {id} \
+             ({kind}), which would allow that"
+        )
+    } else {
+        format!(
+            "{failure}; if fault {id} ({kind}) is meant to end its nodes, give it {} = true",
+            excuse::ENDS_NODES
+        )
+    })
 }
 
 impl<'a> Run<'a> {
@@ -113,7 +120,7 @@ impl<'a> Run<'a> {
                 Excuse::Certain => {
                     Assessment::Excused(format!("{ended}, which fault {id} ({kind}) allows"))
                 }
-                Excuse::Doubtful => unobserved_limit(&ended, fault),
+                Excuse::Doubtful => doubtful(&ended, fault),
             });
         }
         if let Some(node) = node {
@@ -161,12 +168,23 @@ impl<'a> Run<'a> {
 
     fn assess_recovery(&self, event: &NodeEvent<'_>, why: &str) -> Option<Assessment> {
         let node = *event.nodes.first()?;
-        if !self.must_recover(node, event.time) || self.answers_again(node) {
+        let serves_again = self.answers(node).any(|op| op.inv_time() >= event.time);
+        if serves_again || self.may_stay_out(node) {
             return None;
+        }
+        if !self.affecting(node, event.time).any(|it| CRASHES.contains(&&*it.injection.fault.kind))
+        {
+            // A node that has exited has an anomaly or a finding of its own.
+            let is_explained = self.has_exited(node, event.time)
+                || self
+                    .faults
+                    .iter()
+                    .any(|it| it.excuses_recovery(Some(node)) == Some(Excuse::Certain));
+            return (!is_explained).then(|| Assessment::Gap(format!("after healing, {why}")));
         }
         if let Some(fault) = self.faults.iter().find(|fault| excuses_exit(fault, node).is_some()) {
             let failure = format!("{node} has not recovered from its crash");
-            return Some(unobserved_limit(&failure, fault.report));
+            return Some(doubtful(&failure, fault.report));
         }
         match self.not_recovered(node, event.time) {
             Some(anomaly) => Some(Assessment::Anomaly(anomaly.into())),
@@ -203,12 +221,6 @@ impl<'a> Run<'a> {
             && self.failed_call(node, earlier.time).is_none()
             && self.failed_to_start(node, earlier.time)
             && self.failed_to_start(node, time)
-    }
-
-    /// Whether `node` has answered a client since its last start, whatever its probe says.
-    fn answers_again(&self, node: NodeId) -> bool {
-        let start = self.nodes.starts(node, self.case.history.end()).pop();
-        self.answers(node).any(|op| Some(op.inv_time()) >= start)
     }
 
     /// The faults that affected `node` until `time`.
@@ -352,15 +364,14 @@ impl<'a> Run<'a> {
         Anomaly { failure: Some(failure), ..Anomaly::new(name, because).with_all(evidence) }
     }
 
-    /// Whether `node` has crashed, and no fault may have damaged the data or changed the members
-    /// that it needs to start.
-    fn must_recover(&self, node: NodeId, time: Time) -> bool {
-        let changes_cluster = |fault: &Begun<'_>| {
-            fault::changes_members(&fault.injection.fault)
+    /// Whether a fault may have damaged the data or changed the members that `node` needs to start.
+    fn may_stay_out(&self, node: NodeId) -> bool {
+        self.faults.iter().any(|fault| {
+            let may_need_operator =
+                fault.report.stop.is_none() || fault.excuses_recovery(Some(node)).is_some();
+            fault::changes_members(&fault.injection.fault) && may_need_operator
                 || excuses_exit(fault, node) == Some(Excuse::Certain)
-        };
-        self.affecting(node, time).any(|fault| CRASHES.contains(&&*fault.injection.fault.kind))
-            && !self.faults.iter().any(changes_cluster)
+        })
     }
 
     /// The anomaly of a node that does not serve after healing, if neither a slow machine nor other

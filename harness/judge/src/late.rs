@@ -6,11 +6,10 @@ use danso_checkers::late::{MISSING, OVERDUE, PERMANENT};
 use danso_record::anomaly::STILL_OPEN;
 use danso_record::notes::Phase;
 use danso_record::notes::late::{Ending, Wait};
-use danso_record::{Anomaly, Evidence, Finding, inert};
+use danso_record::{Anomaly, Evidence, Finding, Timeline, inert};
 use danso_vocab::evidence::Mark;
 use danso_vocab::words::{counted, joined, seconds};
-use danso_vocab::{Plan, Verdict};
-use danso_workloads::{custom, late};
+use danso_vocab::{History, Plan, Verdict};
 
 use crate::alternation::Alternation;
 use crate::case::Case;
@@ -21,8 +20,39 @@ pub(crate) const NAME: &str = "late effects";
 /// The words before and after the size of a backlog.
 const EFFECTS: (&str, &str) = ("", "update");
 
-/// Qualifies the findings of the checkers, and adds one if something came late or may still come.
+/// The findings that were not valid when the load of a run was about to resume: those of the first such
+/// look at the system that has any. `check` has the checkers to which later operations can matter.
+pub fn earlier_looks(
+    history: &History,
+    plan: &Plan,
+    check: impl Fn(&History) -> Vec<Finding>,
+) -> Vec<Finding> {
+    for index in Timeline::new(history).resumptions {
+        let part = history.until(index);
+        let mut findings = check(&part);
+        judge_look(Case::new(&part, &Timeline::new(&part), plan), &mut findings);
+        findings.retain(|finding| finding.verdict != Verdict::Valid);
+        if !findings.is_empty() {
+            return findings;
+        }
+    }
+    Vec::new()
+}
+
+/// Judges the last look. What an earlier one has found stays, unless the last has found worse.
 pub(crate) fn judge(case: Case<'_>, findings: &mut Vec<Finding>) {
+    judge_look(case, findings);
+    for earlier in case.earlier {
+        match findings.iter_mut().find(|last| last.checker == earlier.checker) {
+            Some(last) if last.verdict <= earlier.verdict => last.clone_from(earlier),
+            Some(_) => {}
+            None => findings.push(earlier.clone()),
+        }
+    }
+}
+
+/// Qualifies the findings of the checkers, and adds one if something came late or may still come.
+fn judge_look(case: Case<'_>, findings: &mut Vec<Finding>) {
     let Some(plan) = case.plan else { return };
     mark_open_sagas(findings);
     let wait = match closing::rounds(plan).map(|wait| wait.recorded(case.history)).transpose() {
@@ -41,8 +71,7 @@ pub(crate) fn judge(case: Case<'_>, findings: &mut Vec<Finding>) {
         return;
     }
     // A model that is a program cannot count effects.
-    let is_program = plan.workload.name == custom::NAME
-        && plan.workload.params.get("model").is_some_and(|model| model.map().is_some());
+    let is_program = plan.workload.params.get("model").is_some_and(|model| model.map().is_some());
     let unit = if is_program { ("updates of ", "key") } else { EFFECTS };
     let (ending, words) = (wait.ending(), in_units(&wait, "the final reads", unit));
     let mut is_explained = false;
@@ -180,7 +209,7 @@ fn annotate(finding: &mut Finding, words: &str) {
 /// Names the parameter with which the test has limited the delay.
 fn name_bound(plan: &Plan, findings: &mut [Finding]) {
     let (name, params) = (&plan.workload.name, &plan.workload.params);
-    let Some((bound, time)) = late::given_bound(name, params) else { return };
+    let Some((bound, time)) = closing::given_bound(plan) else { return };
     let Some(value) = params.get(bound) else { return };
     let table = table_of(name).unwrap_or("params");
     let millis = time.as_millis();

@@ -19,8 +19,7 @@ pub mod expectation;
 pub mod explanation;
 mod faults;
 mod late;
-mod limits;
-pub mod no_recovery;
+mod liveness;
 mod onset;
 mod outcomes;
 mod overlap;
@@ -30,7 +29,7 @@ pub mod plan;
 mod points;
 mod postponed;
 mod reason;
-mod recovery;
+pub mod recovery;
 mod renames;
 mod requested;
 mod restarts;
@@ -55,6 +54,8 @@ use danso_vocab::scenario::Scenario;
 use danso_vocab::{History, Plan, Verdict};
 
 use self::case::Case;
+pub use self::late::earlier_looks;
+use self::liveness::Liveness;
 use self::plan::Operation;
 pub use self::reason::align_reason;
 use self::reason::reason;
@@ -62,15 +63,31 @@ use self::rules::Ruling;
 pub use self::run_checks::RUN_CHECKS;
 pub use self::unrecorded::keep_anomalies;
 
+/// What the checkers have found.
+pub struct Findings {
+    /// In the whole history.
+    pub last: Vec<Finding>,
+    /// See [`earlier_looks`].
+    pub earlier: Vec<Finding>,
+}
+
+impl From<Vec<Finding>> for Findings {
+    fn from(last: Vec<Finding>) -> Findings {
+        Findings { last, earlier: Vec::new() }
+    }
+}
+
 /// Combines the findings of the checkers with the evidence of the run. `interrupted` comes from outside
 /// the history, which may not have been able to record it.
 pub fn judge(
     history: &History,
     plan: Option<&Plan>,
     ops: &[Operation],
-    of_checkers: Vec<Finding>,
+    of_checkers: impl Into<Findings>,
     interrupted: Option<String>,
 ) -> Judgement {
+    let Findings { last: of_checkers, earlier } = of_checkers.into();
+    let liveness = plan.and_then(|plan| Liveness::new(history, plan));
     let timeline = &Timeline::new(history);
     let faults = plan.map(|plan| faults::reports(history, timeline, plan)).unwrap_or_default();
     let interrupted = interrupted.or_else(|| interruption(timeline, plan.is_some()));
@@ -81,6 +98,8 @@ pub fn judge(
         ops: &plan::with_chosen(ops, history, plan),
         faults: &faults,
         interrupted: interrupted.as_deref(),
+        earlier: &earlier,
+        liveness: liveness.as_ref(),
     };
     let ruling = rules::apply(case, of_checkers.clone());
     let verdict = ruling.verdict();
@@ -110,7 +129,7 @@ pub fn judge(
 pub fn system_findings(history: &History, plan: &Plan) -> Vec<Finding> {
     let timeline = &Timeline::new(history);
     let faults = &faults::reports(history, timeline, plan);
-    let case = Case { history, timeline, plan: Some(plan), ops: &[], faults, interrupted: None };
+    let case = Case { faults, ..Case::new(history, timeline, plan) };
     let examined = system::examine(case).into_iter().chain(crashes::examine(case));
     examined.map(|examined| examined.finding).collect()
 }
@@ -131,7 +150,7 @@ pub fn advice(judgement: &Judgement) -> Option<&'static str> {
         return None;
     }
     let of_the_run = |f: &Finding| {
-        let is_named = [coverage::NAME, no_recovery::NAME].contains(&&*f.checker)
+        let is_named = [coverage::NAME, recovery::NAME].contains(&&*f.checker)
             || system::NAMES.contains(&&*f.checker);
         is_named && f.verdict == Verdict::Unknown
     };

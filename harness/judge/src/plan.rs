@@ -6,8 +6,28 @@ pub mod saga;
 
 use std::collections::BTreeSet;
 
-use danso_vocab::{History, Name, Plan, Value};
+use danso_liveness::Obligations;
+use danso_vocab::{History, Name, Params, Plan, Value};
 use danso_workloads::custom;
+use danso_workloads::end_of_run::EndOfRun;
+
+/// What the workload of a plan declares about the end of its run.
+pub fn end_of_run(plan: &Plan) -> EndOfRun {
+    danso_workloads::end_of_run(&plan.workload.name, &params(plan))
+}
+
+/// The stored parameters of its workload.
+pub(crate) fn params(plan: &Plan) -> Params {
+    Params::stored(plan.workload.params.clone())
+}
+
+/// What the system of a plan must show after each fault.
+pub fn obligations(plan: &Plan) -> Obligations {
+    let EndOfRun { retries_keys, mixed_kind, .. } = end_of_run(plan);
+    let mut obligations = Obligations::new(plan);
+    (obligations.retries_keys, obligations.mixed_kind) = (retries_keys, mixed_kind);
+    obligations
+}
 
 /// A kind of operation of a workload.
 #[derive(Clone)]

@@ -5,8 +5,7 @@ use std::collections::BTreeSet;
 
 use danso_record::fault::{RequiredEffect, is_action};
 use danso_record::inert;
-use danso_record::notes::Recorded;
-use danso_record::notes::recovery::AwaitedOperation;
+use danso_record::notes::{AwaitedOperation, Recorded};
 use danso_vocab::{History, Plan};
 
 use super::status::JudgedFault;

@@ -4,7 +4,7 @@ use danso_record::{Finding, Judgement, inert};
 use danso_vocab::Verdict;
 
 use crate::explanation::MAX_REASON;
-use crate::{no_recovery, system};
+use crate::{recovery, system};
 
 /// One violation suffices as the reason, and a counterexample or a crash explains more than a check
 /// or a line of a log. Otherwise every reason counts.
@@ -14,7 +14,7 @@ pub(crate) fn reason(verdict: Verdict, findings: &[Finding]) -> String {
         return decisive.map(|finding| finding.reason.as_str()).collect::<Vec<_>>().join("; ");
     }
     let clearest = decisive.max_by_key(|finding| {
-        (finding.checker != no_recovery::NAME, !system::NAMES.contains(&&*finding.checker))
+        (finding.checker != recovery::NAME, !system::NAMES.contains(&&*finding.checker))
     });
     clearest.map(|finding| finding.reason.clone()).unwrap_or_default()
 }

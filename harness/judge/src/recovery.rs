@@ -1,153 +1,99 @@
-//! Whether each kind of operation worked again after the last fault.
+//! The verdict on the obligations of a run, which `danso_liveness` has found met or not.
+//!
+//! Each failure makes the run `unknown` at least. It is the anomaly `no-recovery` if the deadline is
+//! promised and there is no [`Reservation`]: a correct system may have long timers, or need an operator.
+//! It counts even if the system works later, since the next restart may be what has repaired it.
+//!
+//! | module | what it does |
+//! | --- | --- |
+//! | `operations` | describes the failures of operations, with their evidence |
+//! | `client`, `backlog` | the same for a client that had to be reopened, and for pending work |
+//! | `reservation` | why a failure proves nothing, and which faults excuse it |
+//! | `measure` | how long recovery took, and the remarks of a valid run |
 
-use std::collections::BTreeMap;
-use std::time::Duration;
+mod backlog;
+mod client;
+pub(crate) mod measure;
+mod operations;
+mod reservation;
+#[cfg(test)]
+mod tests;
 
-use danso_record::errors::is_refusal;
-use danso_record::notes::Phase;
-use danso_record::notes::recovery::{Attempts, QuietPeriod, Recovery, Reliability};
-use danso_vocab::plan::IdleTime;
-use danso_vocab::{FaultId, Op, Plan, Value};
+use danso_record::anomaly::NO_RECOVERY;
+use danso_record::{Anomaly, Evidence, Finding};
+use danso_vocab::Verdict;
+use danso_vocab::plan::{Promise, Rules};
 
-use super::case::Case;
-use super::errors::quoted_counts;
+use self::reservation::Reservation;
+use crate::case::Case;
+use crate::crashes;
 
-/// A fault has healed, but nothing was tried again. What was tried and failed has its own finding.
-pub(crate) fn missing(Case { history, faults, .. }: Case<'_>, _: &Plan) -> Vec<String> {
-    let has_healed = faults.iter().any(|fault| fault.stop.is_some());
-    let why = "the run ended before it had tried all operations again after the last fault";
-    Vec::from_iter(
-        (has_healed && Recovery::from_history(history).is_none()).then(|| why.to_owned()),
+/// The name of the finding, and of its rule.
+pub(crate) const NAME: &str = "recovery";
+
+/// A failure in words.
+struct Accusation {
+    anomaly: Anomaly,
+    reservation: Option<Reservation>,
+}
+
+impl Accusation {
+    /// The same, with this reservation in place of its own if there is one.
+    fn unless(self, reservation: Option<Reservation>) -> Accusation {
+        Accusation { reservation: reservation.or(self.reservation), ..self }
+    }
+}
+
+/// `None` if everything works. `others` are the findings so far.
+pub(crate) fn judge(case: Case<'_>, others: &[Finding]) -> Option<Finding> {
+    let plan = case.plan.filter(|_| case.interrupted.is_none())?;
+    let faults = case.begun();
+    let has_crashed =
+        others.iter().any(|it| it.checker == crashes::NAME && it.verdict != Verdict::Valid);
+    let client = match client::accusation(case, plan.rules) {
+        Ok(client) => client,
+        Err(damaged) => return Some(Finding::unknown(NAME, damaged.to_string())),
+    };
+    let excuse = reservation::excuse(&faults, &[]).or(has_crashed.then_some(Reservation::Crash));
+    let at_end = client.into_iter().chain(backlog::accusations(case, plan));
+    let mut groups = vec![Vec::from_iter(at_end.map(|it| it.unless(excuse.clone())))];
+    if let Some(liveness) = case.liveness {
+        groups.extend(operations::accusations(case, liveness, &faults, plan.rules, has_crashed));
+    }
+    let findings = groups.into_iter().filter_map(|group| conclude(group, plan.rules, others));
+    // The first among the worst.
+    findings.rev().max_by_key(|finding| finding.verdict)
+}
+
+/// The finding of the failures of one period; `None` without any.
+fn conclude(mut all: Vec<Accusation>, rules: Rules, others: &[Finding]) -> Option<Finding> {
+    let is_invalid = others.iter().any(|finding| finding.verdict == Verdict::Invalid);
+    let first = all.first()?.reservation.clone();
+    let reservation = match rules.promise {
+        _ if all.iter().all(|it| it.reservation.is_some()) => first,
+        Promise::Test => None,
+        Promise::Hunt if !is_invalid => None,
+        Promise::Hunt | Promise::None => Some(Reservation::NotPromised(rules)),
+    };
+    if let Some(reservation) = reservation {
+        let facts: Vec<_> = all.into_iter().map(|it| it.anomaly.because).collect();
+        return Some(Finding::unknown(NAME, format!("{}; {reservation}", facts.join("; "))));
+    }
+    let doubtful = Vec::from_iter(all.extract_if(.., |it| it.reservation.is_some()));
+    let also = doubtful.into_iter().map(|it| format!("also, {}", it.anomaly.because));
+    all[0].anomaly.evidence.extend(also.map(Evidence::Text));
+    Some(Finding::invalid(NAME, all.into_iter().map(|it| it.anomaly).collect()))
+}
+
+/// How a test without a deadline of its own gets a verdict.
+pub fn advice(rules: Rules, anomaly: &str) -> String {
+    format!(
+        "if the system must recover in that time, set expect.deadline = \"{:?}\" to make this the \
+         anomaly {anomaly}; if it needs longer, set a longer one",
+        rules.deadline
     )
 }
 
-/// The time from the end of the last fault until an operation had succeeded, and so had each kind at
-/// each node that first had errors. `None` without faults, or if the system did not recover,
-/// even after an earlier fault.
-pub(crate) fn duration(case: Case<'_>) -> Option<Duration> {
-    let healed = case.faults.iter().filter_map(|fault| fault.stop).max()?;
-    if !QuietPeriod::all(case.history).is_ok_and(|periods| periods.is_empty()) {
-        return None;
-    }
-    // For each kind and node: whether it had an error before its first success, and when that ended.
-    let mut kinds = BTreeMap::new();
-    for op in case.history.ops().filter(|op| op.inv_time() >= healed) {
-        match kinds.entry((op.f(), op.node())).or_insert((false, None)) {
-            (_, Some(_)) => {}
-            (_, first_ok) if op.is_ok() => *first_ok = op.res_time(),
-            (had_error, _) => *had_error |= !op.reason().is_some_and(is_refusal),
-        }
-    }
-    let mut kinds: Vec<_> = kinds.into_values().collect();
-    for (.., attempts) in Recovery::from_history(case.history).unwrap_or_default().all() {
-        if attempts.has_only_errors() || attempts.is_partial() {
-            return None;
-        }
-        kinds.push((!attempts.errors.is_empty(), attempts.first_ok));
-    }
-    let first = kinds.iter().filter_map(|(_, first_ok)| *first_ok).min();
-    let last =
-        kinds.iter().filter_map(|(had_error, first_ok)| first_ok.filter(|_| *had_error)).max();
-    Some(first.max(last)? - healed)
-}
-
-/// The kinds of a valid run that did not succeed again, or only late.
-pub(crate) fn remarks(case: Case<'_>) -> Vec<String> {
-    let deadline = case.plan.map(|plan| plan.rules.deadline);
-    let slow = deadline.zip(duration(case)).filter(|(deadline, took)| took > deadline);
-    let slow = slow.map(|(deadline, took)| {
-        let seconds = took.as_secs_f64();
-        if has_waited_without_calls(case) {
-            format!(
-                "no operation was tried while the deadline passed, so recovery may have taken up to \
-                 {seconds:.1} s"
-            )
-        } else {
-            format!("recovery took {seconds:.1} s; expect.deadline = {deadline:?} begins when all nodes \
-                 are ready, and again when the load has ended")
-        }
-    });
-    let recovery = Recovery::from_history(case.history).unwrap_or_default();
-    let since = since(recovery.after);
-    let without_success = recovery.overall().filter(|(_, it)| it.ok == 0 && !it.has_only_errors());
-    let words = without_success.map(|(f, attempts)| match attempts.refused {
-        0 => format!("{f} was not tested after {since}: the workload no longer called it"),
-        n => format!(
-            "after {since}, {f} was refused {n} times and never succeeded{}",
-            errors(attempts)
-        ),
-    });
-    words.chain(unconfirmed(&recovery)).chain(slow).collect()
-}
-
-/// Whether the closing operations began only at the deadline, as they may with `skip-idle`.
-fn has_waited_without_calls(case: Case<'_>) -> bool {
-    let rules = case.plan.map(|plan| plan.rules);
-    let Some((rules, closing)) = rules.zip(case.timeline.phase(Phase::Closing)) else {
-        return false;
-    };
-    let wait = closing..closing + rules.deadline;
-    rules.idle_time != IdleTime::Avoided
-        && !case.history.ops().any(|op| wait.contains(&op.inv_time()))
-}
-
-/// What a valid run has not seen to work reliably.
-fn unconfirmed(recovery: &Recovery) -> Vec<String> {
-    let mut remarks = Vec::new();
-    for (f, attempts) in recovery.overall() {
-        if let Some(reliability @ Reliability { before, after, .. }) = attempts.worst_reliability()
-            && after.outages > 0
-            && (!reliability.is_steady() || reliability.relapses > 0)
-        {
-            remarks.push(format!(
-                "{} of {} {f} operations failed after healing, and {} of {} before any fault",
-                after.outages, after.all, before.outages, before.all
-            ));
-        }
-    }
-    let mut keys = recovery
-        .all()
-        .filter(|(.., it)| it.ok == 0 && it.refused == 0)
-        .filter_map(|((f, _), key, attempts)| Some((f, key?, attempts)));
-    if let Some((f, key, attempts)) = keys.next() {
-        let others = if keys.next().is_some() { " and others" } else { "" };
-        let fate = if attempts.count() == 0 {
-            "was not tried again after its last outage"
-        } else {
-            "still fails, as it did before any fault"
-        };
-        remarks.push(format!("{f} on key {key}{others} {fate}"));
-    }
-    remarks
-}
-
-/// Whether the errors of an operation on a key are no news: its kind failed as often before any fault,
-/// or it failed on that key then, and has never worked there.
-pub(crate) fn failed_as_often_before(
-    case: Case<'_>,
-    f: &str,
-    key: &Value,
-    attempts: &Attempts,
-) -> bool {
-    let doubtful = attempts.doubtful().filter(|_| !attempts.has_more_outages());
-    let Some(reliability) = doubtful.or(attempts.reliability).filter(|it| it.before.outages > 0)
-    else {
-        return false;
-    };
-    let is_as_before = match doubtful {
-        Some(doubtful) => !doubtful.was_better_before(),
-        None => reliability.is_as_before(),
-    };
-    let first_fault = case.begun().first().map_or(case.history.end(), |fault| fault.period.0);
-    let ops = || case.history.ops().filter(|op| op.f() == f && op.key().as_deref() == Some(key));
-    is_as_before
-        || !ops().any(Op::is_ok) && ops().filter_map(Op::res_time).any(|end| end < first_fault)
-}
-
-fn since(fault: Option<FaultId>) -> String {
-    fault.map_or_else(|| "the last restart of a node".to_owned(), |id| id.to_string())
-}
-
-pub(crate) fn errors(attempts: &Attempts) -> String {
-    quoted_counts(attempts.errors.iter().map(|(error, count)| (error.as_str(), *count)))
+fn anomaly(because: String) -> Anomaly {
+    Anomaly::new(NO_RECOVERY, because)
 }

@@ -20,8 +20,8 @@ const MIN_UPTIME_WITH_FAULTS: Duration = Duration::from_secs(1);
 
 /// Names the restarts; `None` if there were none.
 pub(crate) fn judge(Case { history, timeline, plan, .. }: Case<'_>) -> Option<Finding> {
-    let [load, heal, closing, end] =
-        Phase::ALL.map(|phase| timeline.phase(phase).unwrap_or(history.end()));
+    let [load, heal, closing, end] = [Phase::Load, Phase::Heal, Phase::Closing, Phase::End]
+        .map(|phase| timeline.first_phase(phase).unwrap_or(history.end()));
     let needed = match plan.is_some_and(|plan| plan.schedule.injections.is_empty()) {
         true => MIN_UPTIME.min((heal - load) / 3),
         false => MIN_UPTIME_WITH_FAULTS.min((heal - load) / 4),

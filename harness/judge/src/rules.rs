@@ -6,19 +6,21 @@ use danso_record::judgement::{Cause, Doubt};
 use danso_record::notes::FailedRehearsal;
 use danso_vocab::{Plan, Verdict};
 
-use self::Method::{Adds, Changes, Coverage, Examines, FinalGaps, Gaps, RunGaps};
+use self::Method::{Adds, Changes, Coverage, Examines, FinalGaps, Gaps, Retracts, RunGaps};
 use crate::case::Case;
 use crate::examined::Examined;
 use crate::{
-    availability, closing, connections, coverage, crashes, effects, late, no_recovery, outcomes,
-    pairs, points, postponed, recovery, renames, requested, restarts, shared_mounts, syncs, system,
-    tested, unchanged, unchecked, unrecorded,
+    availability, closing, connections, coverage, crashes, effects, late, outcomes, pairs, points,
+    postponed, recovery, renames, requested, restarts, shared_mounts, syncs, system, tested,
+    unchanged, unchecked, unrecorded,
 };
 
 /// How a rule works, and to what it applies.
 enum Method {
     /// It changes the findings so far.
     Changes(fn(Case<'_>, &mut Vec<Finding>)),
+    /// The same, and it returns a doubt that holds even if they were `unknown` already.
+    Retracts(fn(Case<'_>, &mut [Finding]) -> Option<String>),
     /// It may add a finding to those so far.
     Adds(fn(Case<'_>, &[Finding]) -> Option<Finding>),
     /// It adds findings that can have gaps beside their anomalies.
@@ -43,7 +45,7 @@ const RULES: &[(&str, Cause, Method)] = &[
     ("unseen syncs", Test, Changes(|case, all| syncs::excuse(case.timeline, all))),
     ("restarts", System, Adds(|case, _| restarts::judge(case))),
     ("availability", System, Adds(|case, _| availability::judge(case.history, case.plan?))),
-    ("recovery", System, Adds(no_recovery::judge)),
+    (recovery::NAME, System, Adds(recovery::judge)),
     ("interruption", Test, Gaps(coverage::incomplete)),
     ("pairs", Test, RunGaps(pairs::incomplete)),
     ("operations", Test, RunGaps(coverage::too_few_successes)),
@@ -51,7 +53,6 @@ const RULES: &[(&str, Cause, Method)] = &[
     ("assertions of clients", Evidence, RunGaps(unchecked::failed_assertions)),
     ("abandoned operations", System, FinalGaps(unchecked::abandoned)),
     ("closing operations", System, FinalGaps(closing::missing)),
-    ("operations after healing", System, FinalGaps(recovery::missing)),
     ("operations during faults", System, FinalGaps(coverage::during_faults)),
     ("healing", System, RunGaps(|case, _| effects::never_healed(case.faults))),
     ("requested faults", Missed, FinalGaps(requested::missing)),
@@ -62,7 +63,7 @@ const RULES: &[(&str, Cause, Method)] = &[
     ("hosts", Test, RunGaps(|case, _| coverage::lost(case.timeline))),
     (unrecorded::RULE, Evidence, RunGaps(unrecorded::missing)),
     ("load", Test, Coverage),
-    ("shared mounts", Test, Changes(|case, all| shared_mounts::judge(case.timeline, all))),
+    ("shared mounts", Test, Retracts(|case, all| shared_mounts::judge(case.timeline, all))),
 ];
 
 fn annotate(case: Case<'_>, findings: &mut [Finding]) {
@@ -95,15 +96,16 @@ impl Ruling {
 
 /// Applies all rules to the findings of the checkers.
 pub(crate) fn apply(case: Case<'_>, mut findings: Vec<Finding>) -> Ruling {
-    let mut doubts: Vec<_> = undecided(&findings).map(doubt_of_checker).collect();
+    let is_decisive = |last: &&Finding| case.earlier.iter().all(|it| it.checker != last.checker);
+    let mut doubts: Vec<_> =
+        undecided(&findings).filter(is_decisive).map(doubt_of_checker).collect();
     let mut gaps = Vec::new();
     for (rule, cause, method) in RULES {
-        let mut reported: Vec<_> =
-            undecided(&findings).map(|finding| finding.reason.clone()).collect();
         let (earlier_gaps, earlier_findings) = (gaps.len(), findings.len());
         let mut reasons = Vec::new();
         match (method, case.plan) {
             (Changes(change), _) => change(case, &mut findings),
+            (Retracts(retract), _) => reasons.extend(retract(case, &mut findings)),
             (Adds(judge), _) => findings.extend(judge(case, &findings)),
             (Examines(examine), _) => {
                 for Examined { finding, hidden_gaps } in examine(case) {
@@ -118,11 +120,7 @@ pub(crate) fn apply(case: Case<'_>, mut findings: Vec<Finding>) -> Ruling {
             }
             (RunGaps(_) | FinalGaps(_), _) => {}
             (Coverage, _) => {
-                let finding = tested::measure(coverage::finding(case, gaps.clone()), case);
-                if !gaps.is_empty() {
-                    reported.push(finding.reason.clone());
-                }
-                findings.push(finding);
+                findings.push(tested::measure(coverage::finding(case, gaps.clone()), case));
             }
         }
         if unrecorded::is_blind(case, rule) {
@@ -130,11 +128,20 @@ pub(crate) fn apply(case: Case<'_>, mut findings: Vec<Finding>) -> Ruling {
             gaps.truncate(earlier_gaps);
             findings.extract_if(earlier_findings.., |it| it.verdict == Verdict::Unknown).count();
         }
-        reasons.extend_from_slice(&gaps[earlier_gaps..]);
-        let new = undecided(&findings).filter(|finding| !reported.contains(&finding.reason));
-        reasons.extend(new.map(|finding| finding.reason.clone()));
+        let mut doubted = Vec::new();
+        if gaps.len() > earlier_gaps {
+            reasons.extend_from_slice(&gaps[earlier_gaps..]);
+            doubted.push(coverage::NAME.into());
+        }
+        for finding in without_doubt(&findings, &doubts) {
+            if !matches!(method, Retracts(_)) {
+                reasons.push(finding.reason.clone());
+            }
+            doubted.push(finding.checker.clone());
+        }
         if !reasons.is_empty() {
-            doubts.push(Doubt { rule: (*rule).into(), cause: *cause, reason: reasons.join("; ") });
+            doubts
+                .push(Doubt { findings: doubted, ..Doubt::new(rule, *cause, reasons.join("; ")) });
         }
     }
     connections::mention_half_open(case, &mut findings);
@@ -146,8 +153,20 @@ fn undecided(findings: &[Finding]) -> impl Iterator<Item = &Finding> {
     findings.iter().filter(|finding| finding.verdict == Verdict::Unknown)
 }
 
+/// The `unknown` findings that none of these doubts is about. Several findings may have one name.
+fn without_doubt<'f>(findings: &'f [Finding], doubts: &[Doubt]) -> Vec<&'f Finding> {
+    let mut left = Vec::from_iter(undecided(findings));
+    for name in doubts.iter().flat_map(|doubt| &doubt.findings) {
+        if let Some(position) = left.iter().position(|finding| finding.checker == *name) {
+            left.remove(position);
+        }
+    }
+    left
+}
+
 fn doubt_of_checker(finding: &Finding) -> Doubt {
     let mut doubt = Doubt::undecided(&finding.reason);
+    doubt.findings.push(finding.checker.clone());
     // No other run outweighs a trial that no serial order explains.
     if finding.stats.get(danso_checkers::pairs::UNDECIDED) > Some(&0) {
         doubt.cause = Evidence;
@@ -171,7 +190,7 @@ mod tests {
     #[test]
     fn each_doubt_has_a_remedy_unless_its_reason_has_one() {
         let has_remedy = |(rule, cause, _): &&(&'static str, Cause, Method)| {
-            Doubt { rule: (*rule).into(), cause: *cause, reason: String::new() }.remedy().is_some()
+            Doubt::new(rule, *cause, "").remedy().is_some()
         };
         let others = RULES.iter().filter(|rule| !has_remedy(rule)).map(|(rule, ..)| *rule);
         assert_eq!(

@@ -1,7 +1,7 @@
 //! The findings that the rules add to those of the checkers.
 
 use crate::system::{assertions, checks, logs};
-use crate::{availability, coverage, crashes, late, no_recovery, restarts, unchanged};
+use crate::{availability, coverage, crashes, late, recovery, restarts, unchanged};
 
 /// The name of each such finding, and what it decides. They are in the order of the rules.
 pub const RUN_CHECKS: &[(&str, &str)] = &[
@@ -13,7 +13,7 @@ pub const RUN_CHECKS: &[(&str, &str)] = &[
     (crashes::NAME, "no node terminated unexpectedly"),
     (restarts::NAME, "nodes with restart = \"always\" that exited stayed up again"),
     (availability::NAME, "as many operations succeeded as the test file requires"),
-    (no_recovery::NAME, "what worked before a fault works again after it has healed"),
+    (recovery::NAME, "operations work again after each fault, and no errors keep recurring"),
     (coverage::NAME, "the run tested something: operations succeeded, faults took effect"),
 ];
 

@@ -8,11 +8,11 @@ use super::coverage;
 /// The maximum number of writes that are named.
 const MAX_NAMED: usize = 5;
 
-/// Makes such a run `unknown`: separate copies can both cause anomalies and hide them.
-pub(crate) fn judge(timeline: &Timeline<'_>, findings: &mut [Finding]) {
+/// Makes such a run `unknown`: separate copies can both cause anomalies and hide them. Returns the doubt.
+pub(crate) fn judge(timeline: &Timeline<'_>, findings: &mut [Finding]) -> Option<String> {
     let writes = &timeline.shared_writes;
     if writes.is_empty() {
-        return;
+        return None;
     }
     let mut named = writes[..writes.len().min(MAX_NAMED)].join(", ");
     if writes.len() > MAX_NAMED {
@@ -33,4 +33,5 @@ pub(crate) fn judge(timeline: &Timeline<'_>, findings: &mut [Finding]) {
         };
         finding.retract(reason);
     }
+    Some(gap)
 }

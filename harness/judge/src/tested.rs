@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use danso_record::notes::Phase;
-use danso_record::notes::recovery::Recovery;
 use danso_record::{Finding, NodeNames, Timeline, stat};
 use danso_vocab::{History, NodeId, Plan, Verdict};
 
@@ -52,11 +51,9 @@ pub(crate) fn measure(mut finding: Finding, case: Case<'_>) -> Finding {
     }
     if let Some(healed) = faults.iter().filter_map(|fault| fault.stop).max() {
         let recorded = history.ops().filter(|op| op.is_ok() && op.inv_time() > healed).count();
-        let recovery = Recovery::from_history(history).unwrap_or_default();
-        let later: u64 = recovery.overall().map(|(_, attempts)| attempts.ok).sum();
-        finding = finding.stat(stat::AFTER_HEALING, recorded as u64 + later);
+        finding = finding.stat(stat::AFTER_HEALING, recorded as u64);
     }
-    if let Some(took) = recovery::duration(case) {
+    if let Some(took) = recovery::measure::duration(case) {
         finding = finding.stat(stat::RECOVERY_MS, took.as_millis() as u64);
     }
     finding

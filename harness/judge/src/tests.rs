@@ -4,13 +4,13 @@ use std::time::Duration;
 use danso_record::Anomaly;
 use danso_record::fault::RequiredEffect;
 use danso_record::notes::RunNote;
-use danso_record::notes::recovery::Recovery;
+use danso_vocab::error_code::ErrorClass;
 use danso_vocab::event::note;
 use danso_vocab::plan::{LoadPlan, TargetPlan, WorkloadPlan};
 use danso_vocab::results::{FaultReport, FaultStatus};
 use danso_vocab::{
-    Call, Event, Fault, FaultId, Injection, NodeId, Nodes, Note, Outcome, Process, Schedule, Start,
-    Time, Value,
+    Call, Event, Fault, FaultId, Injection, Marks, NodeId, Nodes, Note, Op, Outcome, Process,
+    Schedule, Start, Time, Value,
 };
 
 use super::effects::masked;
@@ -64,11 +64,12 @@ pub(crate) fn good() -> Vec<Event> {
     events
 }
 
-/// The judgement of a run that has tried its operations again, without errors unless its events say so.
+/// The judgement of a run whose load has no further calls, so that it need not resume. Its errors are outages.
 pub(crate) fn judged(mut events: Vec<Event>, plan: &Plan) -> Judgement {
-    events.push(Event::Note(Recovery::default().note()));
+    events.push(Event::Note(RunNote::LoadExhausted.note()));
     let timed = events.into_iter().enumerate().map(|(i, e)| (Time(i as u64 + 1), e));
-    let history = History::from_events(timed).unwrap();
+    let outage = |op: Op<'_>| Marks::of_error(ErrorClass::Outage).when(!op.is_ok());
+    let history = History::from_events(timed).unwrap().with_marks(outage);
     judge(&history, Some(plan), OPS, vec![Finding::valid("linearizable", "fine")], None)
 }
 

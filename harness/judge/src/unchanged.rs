@@ -4,7 +4,6 @@
 use danso_record::Finding;
 use danso_record::stat::ONLY_INITIAL_STATE;
 use danso_vocab::{Op, Value, Verdict};
-use danso_workloads::late;
 
 use crate::case::Case;
 
@@ -16,7 +15,7 @@ pub(crate) fn judge(case: Case<'_>, others: &[Finding]) -> Option<Finding> {
     let is_read = |op: &Op<'_>| case.ops.iter().any(|kind| kind.reads && kind.f == op.f());
     let succeeded = || case.history.ops().filter(|op| op.is_ok());
     let is_unchanged = others.iter().any(|finding| finding.stats.contains_key(ONLY_INITIAL_STATE))
-        || late::converges(&plan.workload.name, &plan.workload.params)
+        || crate::plan::end_of_run(plan).converges
             && succeeded().filter(is_read).all(|op| is_initial(&op.ret().unwrap_or_default()));
     if !is_unchanged || others.iter().any(|finding| finding.verdict != Verdict::Valid) {
         return None;

@@ -5,16 +5,16 @@
 //! `unrecordable`. An operation is abandoned, as `load-ended`, if it is still pending after the
 //! load for both `expect.deadline` and 5 s.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use danso_record::fault_kind;
-use danso_record::notes::Phase;
-use danso_record::notes::recovery::Recovery;
+use danso_record::notes::{NodeNote, Phase};
 use danso_vocab::error_code::ErrorCode;
 use danso_vocab::{Op, Plan, Time};
 
 use super::case::Case;
-use super::errors::{quoted, quoted_counts};
+use super::errors::quoted;
 
 /// The faults that can close a client's connection within a response, or change its bytes.
 const CUTTING_FAULTS: [&str; 5] =
@@ -60,16 +60,8 @@ fn subject(ops: &[Op<'_>]) -> Option<String> {
 /// Answers of the system that could not be converted or recorded.
 pub(crate) fn dropped_results(case: Case<'_>, _: &Plan) -> Vec<String> {
     let (_, ops) = dropped(case);
-    let mut found = subject(&ops).map(|subject| (subject, quoted(ops.into_iter())));
-    if let Some(recovery) = Recovery::from_history(case.history) {
-        let errors = recovery.overall().flat_map(|(_, attempts)| &attempts.errors);
-        let errors = errors.filter(|(error, _)| ErrorCode::is_dropped_result(error));
-        let errors = quoted_counts(errors.map(|(error, count)| (error.as_str(), *count)));
-        found = found
-            .or((!errors.is_empty())
-                .then(|| ("operations after the final reads".to_owned(), errors)));
-    }
-    Vec::from_iter(found.map(|(subject, errors)| {
+    Vec::from_iter(subject(&ops).map(|subject| {
+        let errors = quoted(ops.into_iter());
         format!(
             "{subject} got a result that could not be recorded, so it was not checked{errors}: either \
              the system answered wrongly, or the client must convert that answer"
@@ -77,14 +69,49 @@ pub(crate) fn dropped_results(case: Case<'_>, _: &Plan) -> Vec<String> {
     }))
 }
 
-/// Assertions of the client that failed before any fault. The others are warnings.
+/// The times in which a fault was in force, or a node did not run.
+fn disturbances(case: Case<'_>) -> Vec<(Time, Time)> {
+    let end = case.history.end();
+    let of_faults = case.begun().into_iter().map(|fault| {
+        let is_forging = FORGING_FAULTS.contains(&&*fault.injection.fault.kind);
+        (fault.period.0, if is_forging { end } else { fault.period.1 })
+    });
+    let events = &case.timeline.nodes.events;
+    let of_nodes =
+        events.iter().enumerate().filter(|(_, it)| it.what.is_end()).map(|(at, ended)| {
+            let start =
+                events[at..].iter().find(|it| it.what == NodeNote::Up && it.nodes == ended.nodes);
+            (ended.time, start.map_or(end, |start| start.time))
+        });
+    of_faults.chain(of_nodes).collect()
+}
+
+/// Assertions of the client that failed without a cause. A disturbance is one until that kind of operation
+/// first works again at its node, since a client may assert a status. Those others are warnings.
 pub(crate) fn failed_assertions(case: Case<'_>, _: &Plan) -> Vec<String> {
-    let faulty = case.begun().first().map(|fault| (fault.period.0, case.history.end()));
-    let mut ops = with_error(case, |error| ErrorCode::AssertionFailed.is_code_of(error));
-    ops.retain(|op| faulty.is_none_or(|period| !overlaps(op, period)));
+    let is_failed =
+        |op: &Op<'_>| op.reason().is_some_and(|error| ErrorCode::AssertionFailed.is_code_of(error));
+    if !case.history.ops().any(|op| is_failed(&op)) {
+        return Vec::new();
+    }
+    let (periods, mut ops) = (disturbances(case), Vec::new());
+    // When the last success of each kind at each node was invoked.
+    let mut worked = BTreeMap::new();
+    for op in case.history.ops() {
+        let place = (op.f_id(), op.node());
+        if op.is_ok() {
+            worked.insert(place, op.inv_time());
+        } else if is_failed(&op) {
+            let has_worked_since = |end: Time| worked.get(&place).is_some_and(|time| *time > end);
+            let explains = |&(from, to): &(Time, Time)| {
+                overlaps(&op, (from, if has_worked_since(to) { to } else { op.inv_time().max(to) }))
+            };
+            ops.extend((!periods.iter().any(explains)).then_some(op));
+        }
+    }
     Vec::from_iter(subject(&ops).map(|subject| {
         format!(
-            "{subject} failed an assertion of the client before any fault{}: return the result \
+            "{subject} failed an assertion of the client, which no fault explains{}: return the result \
              instead, so that it is checked",
             quoted(ops.into_iter())
         )

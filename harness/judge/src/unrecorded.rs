@@ -2,17 +2,19 @@
 //! only if the run has looked. So each run lists its [`Observation`]s, and is not `valid` without
 //! those that apply to it.
 
+use danso_record::errors::is_refusal;
 use danso_record::notes::Phase;
 use danso_record::planned::CLOSING_TIMEOUT;
 use danso_record::{Finding, Judgement};
 use danso_vocab::plan::Observation;
 use danso_vocab::scenario::Scenario;
 use danso_vocab::words::joined;
-use danso_vocab::{Name, Plan, Verdict};
+use danso_vocab::{Name, Op, Plan, Verdict};
 
 use crate::case::Case;
 use crate::plan::closing;
 use crate::reason::reason;
+use crate::recovery;
 
 /// The name of the rule.
 pub(crate) const RULE: &str = "missing evidence";
@@ -46,10 +48,14 @@ const NEEDS: [Need; 4] = [
         applies: may_have_been_stopped,
     },
     Need {
-        rule: "operations after healing",
-        observation: Observation::Recovery,
-        subject: "recovery",
-        applies: |case, _| !case.begun().is_empty(),
+        rule: recovery::NAME,
+        observation: Observation::Obligations,
+        subject: "recovery and the classes of its errors",
+        applies: |case, plan| {
+            let has_errors =
+                || case.history.ops().filter_map(Op::reason).any(|error| !is_refusal(error));
+            crate::plan::pairs::list(plan).is_none() && (!case.begun().is_empty() || has_errors())
+        },
     },
 ];
 
@@ -107,6 +113,16 @@ pub fn keep_anomalies(judgement: &mut Judgement, stored: &Judgement, undecided: 
             judgement.verdict = Verdict::Invalid;
         }
     }
+    // Its evidence was in notes that no rule reads any more.
+    let of_recovery = |finding: &&Finding| {
+        finding.checker == recovery::NAME && finding.verdict == Verdict::Invalid
+    };
+    if let Some(stored) = stored.findings.iter().find(of_recovery)
+        && !judgement.findings.iter().any(|finding| of_recovery(&finding))
+    {
+        judgement.findings.push(stored.clone());
+        judgement.verdict = Verdict::Invalid;
+    }
     judgement.reason = reason(judgement.verdict, &judgement.findings);
 }
 
@@ -133,7 +149,7 @@ mod tests {
 
     #[test]
     fn only_an_observation_that_applies_is_needed() {
-        assert_eq!(after_fault([Observation::Recovery]).verdict, Verdict::Valid);
+        assert_eq!(after_fault([Observation::Obligations]).verdict, Verdict::Valid);
         let blind = after_fault([Observation::LateEffects]);
         assert_eq!(blind.verdict, Verdict::Unknown);
         let doubts = blind.doubts.iter().map(|doubt| (&*doubt.rule, doubt.cause));

@@ -5,7 +5,7 @@
 use danso_vocab::codec::{self, ReadError};
 use danso_vocab::plan::Rules;
 use danso_vocab::{ParamSpec, Params, Plan};
-use danso_workloads::{custom, late};
+use danso_workloads::{custom, end_of_run};
 use serde::Deserialize;
 use serde_json::{Map, Value as Json, json};
 
@@ -129,6 +129,7 @@ impl RunRules {
         json!({
             "deadline_ns": self.deadline_ms.map_or(usual, nanos),
             "promise": self.promised_by.as_deref().unwrap_or("none"),
+            "failover_ns": self.failover_ms.map(nanos),
             "excludes_half_open": self.excludes_half_open,
             "idle_time": idle_time,
         })
@@ -151,7 +152,7 @@ fn nanos(millis: u64) -> u64 {
 /// These names are spelled out, since what later releases observe must not be added to them.
 fn observations(version: u64) -> Json {
     if version == LAST_RULES {
-        json!(["recovery", "late-effects", "closing-limit", "scenario-clocks"])
+        json!(["late-effects", "closing-limit", "scenario-clocks"])
     } else {
         json!([])
     }
@@ -224,7 +225,8 @@ fn complete_params(plan: &mut Plan, version: u64) {
     let mut params = danso_workloads::stored_params(workload, &Params::stored(params));
     params.extend(stored.clone());
     // A plan has the bound on late effects only if its test does. Version 1 also stored the default.
-    if let Some((bound, _)) = late::given_bound(workload.name, &params) {
+    let completed = Params::stored(params.clone());
+    if let Some((bound, _)) = end_of_run(workload.name, &completed).given_bound(&completed) {
         let is_default = |it: &ParamSpec| it.name == bound && (it.default)() == params[bound];
         if !stored.contains_key(bound) || version == 1 && workload.params.iter().any(is_default) {
             params.remove(bound);

@@ -14,6 +14,7 @@ use danso_record::Judgement;
 use danso_record::judgement::{Cause, Doubt, Expectation};
 use danso_record::results::{self, ResultsError};
 use danso_vocab::Evidence;
+use danso_vocab::Verdict;
 use danso_vocab::codec::ReadError;
 use danso_vocab::results::FaultStatus;
 use serde::de::IgnoredAny;
@@ -114,7 +115,7 @@ pub fn results(bytes: &[u8]) -> Result<Judgement, ResultsError> {
     former.fields.insert("release".to_owned(), release.into());
     let upgraded = serde_json::to_vec(&former).map_err(malformed)?;
     match results::read(&upgraded) {
-        Ok(judgement) => Ok(with_facts(judgement, &former.environment)),
+        Ok(judgement) => Ok(with_facts(with_doubted_findings(judgement), &former.environment)),
         // Its position is not one in the file.
         Err(ResultsError::Malformed(error)) => Err(ReadError::whole(error.message).into()),
         Err(error) => Err(error),
@@ -144,13 +145,19 @@ fn guess_judgement(findings: &mut [FormerFinding]) -> FormerJudgement {
         anomalies.push(FormerDetails::default());
     }
     // No rule has this name, so reports suggest no remedy.
-    let doubt = |finding: &FormerFinding| Doubt {
-        rule: "not stored".into(),
-        cause: Cause::Test,
-        reason: finding.reason.clone(),
-    };
+    let doubt = |finding: &FormerFinding| Doubt::new("not stored", Cause::Test, &finding.reason);
     let doubts = findings.iter().filter(|finding| finding.verdict == "unknown").map(doubt);
     FormerJudgement { doubts: doubts.collect(), valid_as_performed: false, anomalies }
+}
+
+/// A doubt did not name its findings, but their reasons contained its own.
+fn with_doubted_findings(mut judgement: Judgement) -> Judgement {
+    for doubt in &mut judgement.doubts {
+        let undecided = judgement.findings.iter().filter(|it| it.verdict == Verdict::Unknown);
+        let own = undecided.filter(|finding| finding.reason.contains(&doubt.reason));
+        doubt.findings = own.map(|finding| finding.checker.clone()).collect();
+    }
+    judgement
 }
 
 fn status(fault: &FormerFault) -> FaultStatus {

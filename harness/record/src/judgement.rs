@@ -96,9 +96,17 @@ pub struct Doubt {
     pub cause: Cause,
     /// What was not tested or not decided.
     pub reason: String,
+    /// The names of the findings that it has made `unknown`.
+    #[serde(default)]
+    pub findings: Vec<Name>,
 }
 
 impl Doubt {
+    /// One that is about no finding yet.
+    pub fn new(rule: &'static str, cause: Cause, reason: impl Into<String>) -> Doubt {
+        Doubt { rule: rule.into(), cause, reason: reason.into(), findings: Vec::new() }
+    }
+
     /// What usually removes it. `None` if its reason says that, or its rule is not known.
     pub fn remedy(&self) -> Option<&'static str> {
         Some(match &*self.rule {
@@ -113,9 +121,7 @@ impl Doubt {
             "operations" => "compare the requests in `danso plan` with the output of the nodes",
             "dropped results" | "assertions of clients" => "let the client return that answer",
             "abandoned operations" => "raise expect.deadline, or lower load.timeout",
-            "closing operations" | "operations after healing" => {
-                "if the system only needs more time, raise expect.deadline"
-            }
+            "closing operations" => "if the system only needs more time, raise expect.deadline",
             "operations during faults" => "read the errors, or lower the ok-rate of the fault",
             "requested faults" | "postponed faults" | "named points" => "run the test for longer",
             "effects of faults" => "make the fault longer, or aim it at nodes with traffic",
@@ -126,7 +132,7 @@ impl Doubt {
 
     /// That of a checker that could not decide.
     pub fn undecided(reason: &str) -> Doubt {
-        Doubt { rule: "checkers".into(), cause: Cause::Test, reason: reason.to_owned() }
+        Doubt::new("checkers", Cause::Test, reason)
     }
 }
 

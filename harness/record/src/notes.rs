@@ -5,6 +5,7 @@
 //! scenarios, points and warnings, so these are in `danso_vocab`.
 
 mod connections;
+mod dependents;
 mod fault;
 mod first_start;
 pub mod inspection;
@@ -12,22 +13,23 @@ pub mod late;
 mod limit;
 mod node;
 mod recorded;
-pub mod recovery;
 mod rehearsal;
 mod response;
 mod skipped;
 mod stacks;
 mod unsupported;
+mod waiting;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use danso_vocab::event::note;
 use danso_vocab::point::POINT_MISSED;
-use danso_vocab::{FaultId, Note, Value};
+use danso_vocab::{FaultId, Note, Time, Value};
 use strum::IntoStaticStr;
 
 pub use self::connections::{BypassedProxies, HalfOpenConnection, ReopenedClient};
+pub use self::dependents::Dependents;
 pub use self::fault::{CrashState, FIRST_START, Healed, Injected, PointHit, PointMiss};
 pub use self::first_start::FirstStart;
 pub use self::limit::{LimitUse, NodeAtLimit};
@@ -38,9 +40,14 @@ pub use self::response::UnexpectedResponse;
 pub use self::skipped::{SkippedTime, roughly};
 pub use self::stacks::{STACKS_FILE, Stacks, ThreadGroup};
 pub use self::unsupported::UnsupportedCall;
+pub use self::waiting::AwaitedOperation;
 
 const CLOSING_STOPPED: &str = "closing-stopped";
+const FAULT_BEGINS: &str = "fault-begins";
+const FAULT_WITHDRAWN: &str = "fault-withdrawn";
 const FAULTS_SKIPPED: &str = "faults-skipped";
+const LOAD_EXHAUSTED: &str = "load-exhausted";
+const NODES_READY: &str = "nodes-ready";
 const SHARED_WRITE: &str = "shared-write";
 
 /// A phase of a run.
@@ -51,15 +58,18 @@ pub enum Phase {
     Load,
     /// All faults heal, and stopped nodes start.
     Heal,
-    /// The closing operations and the checks run.
+    /// The closing operations run.
     Closing,
-    /// The nodes are stopped.
+    /// The checks run. Then the nodes are stopped, unless the load resumes.
     End,
+    /// The load resumes until operations work again. `Closing` and `End` then follow once more.
+    Recovery,
 }
 
 impl Phase {
-    /// All, in their order.
-    pub const ALL: [Phase; 4] = [Phase::Load, Phase::Heal, Phase::Closing, Phase::End];
+    /// All, in the order in which they first occur.
+    pub const ALL: [Phase; 5] =
+        [Phase::Load, Phase::Heal, Phase::Closing, Phase::End, Phase::Recovery];
 
     /// Its word in histories and on screen.
     pub fn word(self) -> &'static str {
@@ -86,6 +96,14 @@ pub enum RunNote<'a> {
     ClockOffset(i64),
     /// A node wrote to its copy of a mount that it should share, as the text describes.
     SharedWrite(&'a str),
+    /// All generators of the load have made their last call.
+    LoadExhausted,
+    /// All nodes have passed their probe in the period without faults that began at this time.
+    NodesReady(Time),
+    /// This fault may disturb operations from now on.
+    FaultBegins(FaultId),
+    /// It has only held a call, and is not injected after all.
+    FaultWithdrawn(FaultId),
     /// A fault is in force.
     Injected(Injected<'a>),
     /// A fault has healed.
@@ -118,6 +136,10 @@ impl<'a> RunNote<'a> {
             note::LEADER => RunNote::Leaders,
             note::CLOCK_OFFSET => RunNote::ClockOffset(value.int()?),
             SHARED_WRITE => RunNote::SharedWrite(value.str()?),
+            LOAD_EXHAUSTED => RunNote::LoadExhausted,
+            NODES_READY => RunNote::NodesReady(Time(value.int()?.try_into().ok()?)),
+            FAULT_BEGINS => RunNote::FaultBegins(FaultId(value.int()?.try_into().ok()?)),
+            FAULT_WITHDRAWN => RunNote::FaultWithdrawn(FaultId(value.int()?.try_into().ok()?)),
             note::HEAL => RunNote::Healed(Healed::from_value(value)),
             note::FAULT_FAILED => RunNote::FaultFailed(value.str().unwrap_or_default()),
             POINT_MISSED => RunNote::PointMissed(PointMiss::from_value(value)),
@@ -142,6 +164,10 @@ impl<'a> RunNote<'a> {
             RunNote::Leaders => Note::new(note::LEADER, ()),
             RunNote::ClockOffset(ahead) => Note::new(note::CLOCK_OFFSET, ahead),
             RunNote::SharedWrite(words) => Note::new(SHARED_WRITE, words),
+            RunNote::LoadExhausted => Note::new(LOAD_EXHAUSTED, ()),
+            RunNote::NodesReady(since) => Note::new(NODES_READY, since.0.cast_signed()),
+            RunNote::FaultBegins(id) => Note::new(FAULT_BEGINS, i64::from(id.0)),
+            RunNote::FaultWithdrawn(id) => Note::new(FAULT_WITHDRAWN, i64::from(id.0)),
             RunNote::Injected(Injected { kind, args }) => Note::new(kind.to_owned(), args.clone()),
             RunNote::Healed(healed) => Note::new(note::HEAL, healed.to_value()),
             RunNote::FaultFailed(reason) => Note::new(note::FAULT_FAILED, reason),
@@ -178,6 +204,10 @@ mod tests {
             ("leader", RunNote::Leaders),
             ("clock-offset", RunNote::ClockOffset(-4)),
             ("shared-write", RunNote::SharedWrite("n1 wrote to /x")),
+            ("load-exhausted", RunNote::LoadExhausted),
+            ("nodes-ready", RunNote::NodesReady(Time(9))),
+            ("fault-begins", RunNote::FaultBegins(FaultId(2))),
+            ("fault-withdrawn", RunNote::FaultWithdrawn(FaultId(2))),
             ("partition", RunNote::Injected(Injected { kind: "partition", args: &args })),
             ("heal", RunNote::Healed(healed)),
             ("fault-failed", RunNote::FaultFailed("no leader")),

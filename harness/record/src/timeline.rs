@@ -24,6 +24,8 @@ pub type Period = (Time, Time);
 pub struct Timeline<'h> {
     /// When each phase began.
     pub phases: Vec<(Time, Phase)>,
+    /// The index in the history of each [`Phase::Recovery`].
+    pub resumptions: Vec<u32>,
     /// What became of the faults.
     pub faults: Faults<'h>,
     /// What happened to the nodes.
@@ -85,7 +87,18 @@ impl<'h> Timeline<'h> {
         let nodes = note.nodes.as_slice();
         let what = RunNote::from_note(note);
         match what.clone() {
-            Some(RunNote::Phase(phase)) => self.phases.push((time, phase)),
+            Some(RunNote::Phase(phase)) => {
+                self.phases.push((time, phase));
+                if phase == Phase::Recovery {
+                    self.resumptions.push(index);
+                    self.closing_limit = None;
+                }
+            }
+            // They only serve the monitor of recovery.
+            Some(RunNote::FaultBegins(_) | RunNote::FaultWithdrawn(_) | RunNote::NodesReady(_)) => {
+                return;
+            }
+            Some(RunNote::LoadExhausted) => {}
             Some(RunNote::Interrupted(reason)) => {
                 self.interrupted = self.interrupted.or(Some(reason))
             }
@@ -123,8 +136,17 @@ impl<'h> Timeline<'h> {
         });
     }
 
-    /// When a phase began, if it did.
+    /// When a phase began, if it did. `Closing` and `End` count only if the load did not resume after them.
     pub fn phase(&self, wanted: Phase) -> Option<Time> {
+        let is_repeated = matches!(wanted, Phase::Closing | Phase::End);
+        let latest_first = self.phases.iter().rev();
+        let mut counting =
+            latest_first.take_while(|(_, it)| !is_repeated || *it != Phase::Recovery);
+        counting.find(|(_, phase)| *phase == wanted).map(|(time, _)| *time)
+    }
+
+    /// When a phase began for the first time.
+    pub fn first_phase(&self, wanted: Phase) -> Option<Time> {
         self.phases.iter().find(|(_, phase)| *phase == wanted).map(|(time, _)| *time)
     }
 

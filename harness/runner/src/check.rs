@@ -15,6 +15,7 @@ pub mod uncompared;
 pub mod unrecorded;
 
 use anyhow::Context;
+use danso_judge::Findings;
 use danso_record::Judgement;
 use danso_vocab::{Params, Verdict};
 
@@ -33,7 +34,7 @@ pub(crate) fn check_run(
     trust: Trust,
     interrupted: Option<String>,
 ) -> Judgement {
-    let own = program::checkers(workload, params, trust);
+    let mut own = program::checkers(workload, params, trust);
     let (mut findings, levels) = checkers::check(&loaded.history, &own, budget);
     if workload.is_custom() && danso_workloads::custom::builtin_model(params).is_some() {
         uncompared::mark_built_in(&loaded.history, &own, &mut findings);
@@ -41,6 +42,14 @@ pub(crate) fn check_run(
     let plan = loaded.plan.as_ref();
     let undecided = findings.iter().filter(|finding| finding.verdict == Verdict::Unknown);
     let undecided: Vec<_> = undecided.map(|finding| finding.checker.clone()).collect();
+    // A later write may hide what the other checkers have seen in an earlier look.
+    own.retain(|checker| checker.violations_are_final().is_err());
+    let earlier = plan.filter(|_| !own.is_empty()).map(|plan| {
+        danso_judge::earlier_looks(&loaded.history, plan, |part| {
+            checkers::check(part, &own, budget).0
+        })
+    });
+    let findings = Findings { last: findings, earlier: earlier.unwrap_or_default() };
     let mut judgement =
         danso_judge::judge(&loaded.history, plan, &workload.ops, findings, interrupted);
     calls::add_diagrams(loaded, &mut judgement);

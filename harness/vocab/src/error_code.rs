@@ -1,8 +1,37 @@
-//! [`ErrorCode`]: the errors of operations that danso treats specially.
+//! [`ErrorCode`]: the errors of operations that danso treats specially. [`ErrorClass`]: what any error
+//! says about the system.
 
 use std::fmt;
 
 use strum::IntoStaticStr;
+
+/// What an operation that did not succeed says about the system. Its client knows more than the text
+/// of the error, so the history stores the class too.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
+pub enum ErrorClass {
+    /// It works, and has declined the request.
+    Refusal,
+    /// It did not answer, or reported a failure of its own.
+    Outage,
+    /// It may be either.
+    Unclear,
+}
+
+impl ErrorClass {
+    /// All of them.
+    pub const ALL: [ErrorClass; 3] = [ErrorClass::Refusal, ErrorClass::Outage, ErrorClass::Unclear];
+
+    /// Its word in histories.
+    pub fn word(self) -> &'static str {
+        self.into()
+    }
+
+    /// The one with this word.
+    pub fn from_word(word: &str) -> Option<ErrorClass> {
+        ErrorClass::ALL.into_iter().find(|class| class.word() == word)
+    }
+}
 
 /// The beginning of the error of an operation. A history stores `code` or `code: details`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, IntoStaticStr)]

@@ -117,8 +117,12 @@ pub mod note {
     /// A node's wall clock was read from inside: its value is how far it is ahead of the true time,
     /// ns.
     pub const CLOCK_OFFSET: &str = "clock-offset";
-    /// A phase of the run begins; its value is one of `load`, `heal`, `closing`, `end`.
+    /// A phase of the run begins; its value is one of `load`, `heal`, `closing`, `end`, `recovery`.
     pub const PHASE: &str = "phase";
+    /// The phase of the closing operations.
+    pub const CLOSING: &str = "closing";
+    /// The phase that follows them.
+    pub const END: &str = "end";
     /// The run was cut short; its value is the reason.
     pub const INTERRUPTED: &str = "interrupted";
     /// The state of a system that was not started for this run, before the load: a map from words

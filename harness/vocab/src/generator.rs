@@ -33,6 +33,12 @@ pub trait Generator: Send {
         None
     }
 
+    /// The call with which it gives up what it holds when the load ends. The load may resume much later.
+    #[doc(hidden)]
+    fn wind_down(&mut self) -> Option<Call> {
+        None
+    }
+
     /// Whether a client may choose another call on the same key in place of the last one.
     #[doc(hidden)]
     fn allows_choice(&self) -> bool {

@@ -52,6 +52,8 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::error_code::ErrorClass;
+use crate::event::note;
 use crate::{Event, NodeId, Note, Process, Time, Value};
 
 /// Identifies an operation by the history index of its invocation: the number in the file.
@@ -214,6 +216,15 @@ impl History {
     /// The events other than operations: index, time and note, in index order.
     pub fn notes(&self) -> impl Iterator<Item = (u32, Time, &Note)> {
         self.notes.iter().map(|(index, time, note)| (*index, *time, note))
+    }
+
+    /// The index and the time at which the closing operations of a run began, unless another phase with
+    /// load has followed them.
+    pub fn closing_phase(&self) -> Option<(u32, Time)> {
+        let phases = self.notes.iter().rev().filter(|(.., it)| it.f == note::PHASE);
+        let mut phases = phases.skip_while(|(.., it)| it.value.str() == Some(note::END));
+        let (index, time, last) = phases.next()?;
+        (last.value.str() == Some(note::CLOSING)).then_some((*index, *time))
     }
 
     /// The value with this id. Ids are equal exactly if the values are. Only integers are not
@@ -433,6 +444,11 @@ impl<'h> Op<'h> {
     pub fn reason(self) -> Option<&'h str> {
         let reason = self.history.rows[self.row].ret;
         (!self.is_ok() && reason != NONE).then(|| self.history.reasons.get(reason).as_str())
+    }
+
+    /// The class of that error, if its run has recorded one.
+    pub fn error_class(self) -> Option<ErrorClass> {
+        self.marks().error_class()
     }
 
     /// When it was invoked.

@@ -30,7 +30,7 @@ fn block(lines: &[String]) -> Html {
 }
 
 fn checks(history: &History) -> Option<Html> {
-    let checks = CheckResult::intact(history);
+    let checks = CheckResult::latest(CheckResult::intact(history));
     checks.first()?;
     let verdict = |check: &CheckResult| match check.holds {
         Some(true) => Verdict::Valid,

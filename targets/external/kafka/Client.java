@@ -333,7 +333,7 @@ final class Client implements ClientLoop.Client {
         }
         if (aborts) {
             firstPolled.forEach(reader::seek);
-            throw new ClientLoop.Failed("aborted");
+            throw new ClientLoop.Failed("declined: aborted");
         }
         transactional.commitTransaction();
         return results;

@@ -38,6 +38,7 @@ from pymongo.read_concern import ReadConcern
 
 W = os.environ["WRITE_CONCERN"]
 WRITE_CONCERN = pymongo.WriteConcern(w=int(W) if W.isdigit() else W)
+WRITE_CONFLICT = 112
 READ_CONCERN = ReadConcern(os.environ["READ_CONCERN"])
 OWN_NODE_SHARE = {"primary": 0.0, "either": 0.5, "own-node": 1.0}[os.environ["READ_FROM"]]
 CAUSAL = {"true": True, "false": False}[os.environ["CAUSAL"]]
@@ -124,7 +125,8 @@ def transact(documents: Collection, session: ClientSession, steps: list[list[Any
                 results.append([f, key, value])
     except PyMongoError as error:
         # The end of the session aborts the transaction.
-        raise Failed(describe(error)) from error
+        is_conflict = getattr(error, "code", None) == WRITE_CONFLICT
+        raise Failed(f"declined: {describe(error)}" if is_conflict else describe(error)) from error
     session.commit_transaction()
     return results
 

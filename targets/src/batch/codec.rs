@@ -5,6 +5,7 @@
 //! | 200 | `ok` |
 //! | 409 `superseded` | `fail`: sessions give every attempt the first one's result |
 
+use danso_engine::target::refusal::refused;
 use danso_vocab::{Call, Name, Outcome, Value};
 
 use crate::kit::http::{Method, part};
@@ -43,7 +44,7 @@ impl RequestCodec for BatchCodec {
             (200, "read") => Some(Outcome::Ok(body.get("records")?.clone())),
             (200, _) => (!body.is_nil()).then(|| Outcome::Ok(body.clone())),
             (409, _) if body.get("error").and_then(Value::str) == Some("superseded") => {
-                Some(Outcome::Fail("superseded".into()))
+                Some(refused("superseded"))
             }
             _ => None,
         }

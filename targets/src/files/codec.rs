@@ -5,6 +5,7 @@
 //! | 200; 404 `absent` of a read | `ok` |
 //! | 409 `superseded` | `fail`: sessions give every attempt the first one's result |
 
+use danso_engine::target::refusal::refused;
 use danso_vocab::{Call, Name, Outcome, Value};
 
 use crate::kit::http::{Method, part};
@@ -33,7 +34,7 @@ impl RequestCodec for FilesCodec {
             (200, "read", _) => Some(Outcome::Ok(body.get("records")?.clone())),
             (200, ..) => Some(Outcome::Ok(Value::Nil)),
             (404, "read", Some("absent")) => Some(Outcome::Ok(Value::Nil)),
-            (409, "write", Some("superseded")) => Some(Outcome::Fail("superseded".into())),
+            (409, "write", Some("superseded")) => Some(refused("superseded")),
             _ => None,
         }
     }

@@ -16,6 +16,7 @@
 
 use std::time::Duration;
 
+use danso_engine::target::refusal::refused;
 use danso_engine::target::{Client, Fut};
 use danso_vocab::{Call, Name, NodeId, Outcome, Value};
 use serde::{Deserialize, Serialize};
@@ -177,7 +178,8 @@ pub(crate) fn outcome(call: &Call, reply: &Reply) -> Option<Outcome> {
             })
         }
         Reply::Response { status: 200, .. } => Some(Outcome::Ok(Value::Nil)),
-        Reply::Response { status: 400 | 409, .. } if reply.is_definite() => {
+        Reply::Response { status: 409, .. } if reply.is_definite() => Some(refused(reply.error())),
+        Reply::Response { status: 400, .. } if reply.is_definite() => {
             Some(Outcome::Fail(reply.error()))
         }
         _ if reads(call) || reply.is_definite() => None,

@@ -12,6 +12,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use danso_engine::target::refusal::refused;
 use danso_engine::target::{Client, Fut};
 use danso_vocab::{Call, Outcome, Value};
 use tokio::task::JoinSet;
@@ -101,7 +102,7 @@ pub(super) fn outcome(to: &Value, answer: &Value) -> Outcome {
     match (answer.get("to") == Some(to), answer.get("height")) {
         (true, Some(height)) => Outcome::Ok(height.clone()),
         (true, None) => Outcome::Info("bad-response".into()),
-        (false, _) => Outcome::Fail("spent".into()),
+        (false, _) => refused("spent"),
     }
 }
 

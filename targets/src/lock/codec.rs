@@ -6,6 +6,7 @@
 //! | 409 `held`, `not-held`, `stale-token`, `led` | `fail`: sessions give every attempt the first one's result |
 //! | 404 `absent` of a read | `ok` nil |
 
+use danso_engine::target::refusal::refused;
 use danso_vocab::{Call, Name, Outcome, Value};
 
 use crate::kit::http::{Method, part};
@@ -50,7 +51,7 @@ impl RequestCodec for LockCodec {
             (200, _) => (!body.is_nil()).then(|| Outcome::Ok(body.clone())),
             (404, Some("absent")) if reads => Some(Outcome::Ok(Value::Nil)),
             (409, Some(why @ ("held" | "not-held" | "stale-token" | "led"))) => {
-                Some(Outcome::Fail(why.to_owned().into()))
+                Some(refused(why.to_owned()))
             }
             _ => None,
         }

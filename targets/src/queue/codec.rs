@@ -7,6 +7,7 @@
 //! | 204 of a dequeue | `ok` nil |
 //! | 409 `expired`, 429 `full` | `fail`: sessions give every attempt the first one's reply |
 
+use danso_engine::target::refusal::refused;
 use danso_vocab::{Call, Name, Outcome, Value};
 
 use crate::kit::http::{Method, part};
@@ -46,10 +47,8 @@ impl RequestCodec for QueueCodec {
             (200, "dead-letters") => body.get("values").cloned().map(Outcome::Ok),
             (200, _) => Some(Outcome::Ok(Value::Nil)),
             (204, "dequeue") => Some(Outcome::Ok(Value::Nil)),
-            (409, "ack" | "nack") if error == Some("expired") => {
-                Some(Outcome::Fail("expired".into()))
-            }
-            (429, "enqueue") if error == Some("full") => Some(Outcome::Fail("full".into())),
+            (409, "ack" | "nack") if error == Some("expired") => Some(refused("expired")),
+            (429, "enqueue") if error == Some("full") => Some(refused("full")),
             _ => None,
         }
     }

@@ -9,6 +9,7 @@
 
 use std::time::Duration;
 
+use danso_engine::target::refusal::refused;
 use danso_engine::target::{Client, Fut};
 use danso_vocab::{Call, Name, Outcome, Value};
 use tokio::time::Instant;
@@ -77,6 +78,10 @@ pub(super) fn outcome(call: &Call, reply: &Reply) -> Option<Outcome> {
     match reply {
         Reply::Response { status: 200, body } if reads => Some(Outcome::Ok(body.clone())),
         Reply::Response { status: 200, .. } => Some(Outcome::Ok(Value::Nil)),
+        // Another transfer holds the lock of an account.
+        Reply::Response { .. } if reply.is_definite() && reply.error() == "busy" => {
+            Some(refused(reply.error()))
+        }
         Reply::Response { .. } if reply.is_definite() && reply.leader().is_none() => {
             Some(Outcome::Fail(reply.error()))
         }

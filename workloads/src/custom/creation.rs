@@ -6,7 +6,6 @@
 use std::collections::BTreeMap;
 
 use danso_checkers::shrink::restrict;
-use danso_vocab::event::note;
 use danso_vocab::{
     Anomaly, Checker, Event, Evidence, Finding, History, HistoryBuilder, IsolationLevels, Limits,
     Op, Value,
@@ -95,9 +94,7 @@ impl Creation {
 
     /// Why an object may be gone, if none of its closing operations succeeded.
     fn unread(&self, history: &History) -> Option<String> {
-        let mut phases =
-            history.notes().filter(|(_, _, it)| self.has_closing && it.f == note::PHASE);
-        let (_, from, _) = phases.find(|(_, _, it)| it.value.str() == Some("closing"))?;
+        let (_, from) = history.closing_phase().filter(|_| self.has_closing)?;
         let mut best = BTreeMap::new();
         for op in history.ops().filter(|op| op.inv_time() >= from) {
             let known = best.entry(op.key_id()).or_insert(op);

@@ -52,7 +52,8 @@ pub struct Operation {
     pub reads: bool,
     /// How often the load calls it, relative to the others.
     pub weight: u64,
-    pub(crate) closing: bool,
+    /// Whether it is called on each key after the load.
+    pub closing: bool,
     pub(super) value: ValueSpec,
     /// If it creates objects: the path of the key in its result.
     pub(super) creates: Option<Vec<String>>,

@@ -83,7 +83,9 @@ impl Run {
         let State { objects, unique, .. } = &mut *self.state();
         let key = Some(key.clone());
         let arg = op.value.draw(rng, unique.get_mut(&worker)?, objects.get(&key)?, None)?;
-        Some(Call { f: op.name.clone().into(), key, arg })
+        let call = Call { f: op.name.clone().into(), key, arg };
+        self.keep(objects, &call, None);
+        Some(call)
     }
 
     /// The same run with only those closing operations that later rounds repeat.

@@ -47,7 +47,17 @@ const MAX_FINAL_REPEATS: u32 = 2;
 const MAX_ERROR_CHARS: usize = 80;
 
 /// The sagas of a run, by their ids.
-pub(super) type Sagas = BTreeMap<String, Saga>;
+type Sagas = BTreeMap<String, Saga>;
+
+/// What the load leaves to the closing phase.
+#[derive(Default)]
+pub(super) struct Load {
+    pub(super) sagas: Sagas,
+    /// Whether a `start` did not return the id that the server chose.
+    pub(super) has_unnamed: bool,
+    /// If the load has resumed: the sagas that an earlier closing phase has seen to end.
+    ended: Option<Sagas>,
+}
 
 /// A saga that the load has tried to start.
 pub(super) struct Saga {
@@ -129,6 +139,8 @@ pub(super) struct Closing {
     /// Whether a `start` did not return the id that the server chose.
     has_unnamed: bool,
     began: Duration,
+    /// The last round begins no earlier than this.
+    watch_time: Duration,
     stage: Stage,
     queues: Vec<Queue>,
     round_began: Duration,
@@ -144,11 +156,17 @@ pub(super) struct Closing {
 }
 
 impl Closing {
-    pub(super) fn new(sagas: Sagas, has_unnamed: bool, workers: u32, run: &Shared) -> Closing {
+    pub(super) fn new(load: Load, workers: u32, run: &Shared) -> Closing {
+        let Load { mut sagas, has_unnamed, ended: earlier } = load;
         let ended = sagas.iter().filter(|(_, saga)| matches!(saga.status, Status::Ended(_)));
         let asked = ended.filter(|_| run.settings.asks_outcome);
+        let unconfirmed = asked.map(|(_, saga)| saga.outcome()).collect();
+        let watch_time =
+            if earlier.is_some() { Duration::ZERO } else { run.environment.watch_time() };
+        sagas.extend(earlier.into_iter().flatten());
         Closing {
-            unconfirmed: asked.map(|(_, saga)| saga.outcome()).collect(),
+            unconfirmed,
+            watch_time,
             has_unnamed,
             sagas,
             began: run.environment.now(),
@@ -160,6 +178,13 @@ impl Closing {
             has_changed: false,
             failure: None,
         }
+    }
+
+    /// Ends it. A saga that is still open has had its time, so the next closing phase does not wait for it.
+    pub(super) fn resume_load(&mut self) -> Load {
+        let mut ended = std::mem::take(&mut self.sagas);
+        ended.retain(|_, saga| !saga.status.may_continue());
+        Load { ended: Some(ended), ..Load::default() }
     }
 
     fn now(&self, run: &Shared) -> Duration {
@@ -225,9 +250,9 @@ impl Closing {
             }
             // A later round could show that a saga has ended, although it did so too late.
             Stage::Final(_) if self.has_overdue_saga(settings) => (Vec::new(), Stage::Done),
-            Stage::Final(_) if self.round_began < run.environment.watch_time() => {
+            Stage::Final(_) if self.round_began < self.watch_time => {
                 run.environment.waiting("watching for repeated effects".to_owned());
-                return Stage::Pause(run.environment.watch_time());
+                return Stage::Pause(self.watch_time);
             }
             Stage::Final(_) | Stage::Done => (Vec::new(), Stage::Done),
         };

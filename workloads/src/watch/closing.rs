@@ -32,10 +32,10 @@ pub(super) struct FinalWatch {
 
 impl FinalWatch {
     /// Makes no call unless this is the first worker of its node.
-    pub(super) fn new(settings: Settings, info: WorkerInfo) -> FinalWatch {
+    pub(super) fn new(settings: Settings, info: WorkerInfo, first: i64) -> FinalWatch {
         FinalWatch {
             settings,
-            number: info.worker.into(),
+            number: i64::from(info.worker) - first,
             step: info.workers.max(1).into(),
             until: None,
             must_read: settings.reads,

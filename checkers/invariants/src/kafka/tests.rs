@@ -1,6 +1,7 @@
 mod oracle;
 
 use danso_checkers_common::truth;
+use danso_vocab::event::note;
 use danso_vocab::{
     Call, Checker, Event, History, Limits, Note, Outcome, Process, Time, Value, Verdict,
 };

@@ -100,9 +100,10 @@ fn build(
         events.push((place, time, Event::Complete { process: op.process(), outcome }));
     }
     // Checkers read the state before the load, and when the final reads begin.
+    let closing = history.closing_phase();
     let last = events.iter().map(|((index, _), ..)| *index).max().filter(|_| numbered);
     for (index, time, it) in history.notes().take_while(|(index, ..)| Some(*index) < last) {
-        if it.f == note::OPENING || it.f == note::PHASE && it.value.str() == Some("closing") {
+        if it.f == note::OPENING || Some((index, time)) == closing {
             events.push(((index, 0), time, Event::Note(it.clone())));
         }
     }

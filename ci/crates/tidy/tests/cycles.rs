@@ -25,6 +25,7 @@ const CRATES: &[&str] = &[
     "harness/images",
     "harness/import",
     "harness/judge",
+    "harness/liveness",
     "harness/programs",
     "harness/protocols",
     "harness/record",

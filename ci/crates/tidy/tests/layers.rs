@@ -178,7 +178,7 @@ fn only_the_record_reads_notes() {
     let mut problems = Vec::new();
     for krate in ["judge", "runner", "hunt", "cli", "../reports"] {
         for Source { path, text, .. } in all_sources(krate) {
-            if path.ends_with("tests.rs") {
+            if path.ends_with("tests.rs") || path.iter().any(|folder| folder == "tests") {
                 continue;
             }
             let mut found = untyped_reads(product(&text));

@@ -15,7 +15,7 @@ client = { kind = "python", file = "client.py:Client" }
 [workload]
 model = "client.py:Model"
 keys  = 1
-ops.create = { value = { title = { unique = "t" } } }
+ops.create = { value = { title = { unique = "t" } }, closing = true }
 "#;
 const MODEL: &str = "
 class Model:
@@ -112,10 +112,20 @@ fn an_instance_that_only_raises_is_replaced() {
     def __init__(self): made.append(self)
     def create(self, key, title): assert self is not made[0]";
     let ran = run(dir.path(), client, 30, &[]);
-    ran.exits(2).says("failed an assertion of the client before any fault");
+    ran.exits(2).says("failed an assertion of the client, which no fault explains");
     ran.says("an assertion of the client failed in create, at ").says(".py:4: ");
     let failed = "info assertion-failed: ";
     assert_outcomes(dir.path(), &[failed, failed, failed, "ok"]);
+}
+
+#[test]
+fn keys_that_nothing_reads_back_need_a_check() {
+    let (_turn, dir) = (turn(), tempfile::tempdir().unwrap());
+    let client = "class Client:\n    def create(self, key, title): return title";
+    let unread = ["--set", "workload.ops.create.closing=false"];
+    run(dir.path(), client, 5, &unread).exits(2).says("nothing reads back the keys");
+    run(dir.path(), client, 5, &[&unread[..], &["--set", "check=[{ run = 'true' }]"]].concat())
+        .exits(0);
 }
 
 #[test]

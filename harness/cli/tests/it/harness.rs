@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
+use std::time::SystemTime;
 
 pub(crate) use danso_testing::is_nightly as nightly;
 pub(crate) use danso_testing::lock::{Turn, alone, turn};
@@ -53,6 +54,8 @@ pub(crate) struct Ran {
     pub(crate) code: Option<i32>,
     pub(crate) out: String,
     pub(crate) err: String,
+    /// Whether a run was `unknown` because of what its system did, or of a result that was not checked.
+    has_serious_doubt: bool,
 }
 
 impl Ran {
@@ -61,7 +64,20 @@ impl Ran {
             code: output.status.code(),
             out: String::from_utf8_lossy(&output.stdout).into_owned(),
             err: String::from_utf8_lossy(&output.stderr).into_owned(),
+            has_serious_doubt: false,
         }
+    }
+
+    /// Runs a command in `dir`.
+    fn of(command: &mut Command, dir: &Path) -> Ran {
+        let began = SystemTime::now();
+        let ran = Ran::new(&command.current_dir(dir).output().unwrap());
+        Ran { has_serious_doubt: ran.code == Some(2) && has_serious_doubt(dir, began), ..ran }
+    }
+
+    /// Whether it is `unknown` only because it has tested too little, as on a busy machine.
+    pub(crate) fn has_tested_too_little(&self) -> bool {
+        self.code == Some(2) && !self.has_serious_doubt
     }
 
     /// Fails unless danso ended with this exit code.
@@ -87,7 +103,7 @@ impl Ran {
 
     /// The exit code and the verdict on one line, then both outputs.
     pub(crate) fn describe(&self) -> String {
-        let Ran { code, out, err } = self;
+        let Ran { code, out, err, .. } = self;
         let verdict = out.lines().chain(err.lines()).find_map(|line| line.strip_prefix("verdict"));
         let verdict = verdict.or(out.lines().last()).unwrap_or_default().trim();
         format!("exit {}, {verdict}\nstdout:\n{out}\nstderr:\n{err}", code.unwrap_or(-1))
@@ -102,6 +118,17 @@ impl Ran {
     }
 }
 
+/// Whether a run in `dir` that has ended since `began` has such a doubt.
+fn has_serious_doubt(dir: &Path, began: SystemTime) -> bool {
+    let files = glob::glob(&format!("{}/*/*/*/results.json", dir.display())).unwrap().flatten();
+    let mut recent = files.filter(|file| file.metadata().unwrap().modified().unwrap() >= began);
+    recent.any(|file| {
+        let results = results(file.parent().unwrap());
+        let mut doubts = results["judgement"]["doubts"].as_array().into_iter().flatten();
+        doubts.any(|doubt| doubt["cause"] == "system" || doubt["cause"] == "evidence")
+    })
+}
+
 /// A command whose output is the same whether or not a GitHub runner executes the tests.
 fn outside_of_github(program: &str) -> Command {
     let mut command = Command::new(program);
@@ -113,26 +140,24 @@ fn outside_of_github(program: &str) -> Command {
 
 /// Runs danso in `dir`.
 pub(crate) fn danso(dir: &Path, args: &[&str]) -> Ran {
-    Ran::new(&outside_of_github(DANSO).args(args).current_dir(dir).output().unwrap())
+    Ran::of(outside_of_github(DANSO).args(args), dir)
 }
 
 /// Runs danso in `dir`. Each load continues after its time until `ops` operations have succeeded.
 pub(crate) fn counted(dir: &Path, ops: u32, args: &[&str]) -> Ran {
-    let mut command = outside_of_github(DANSO);
-    command.env("DANSO_LOAD_OPS", ops.to_string()).args(args).current_dir(dir);
-    Ran::new(&command.output().unwrap())
+    Ran::of(outside_of_github(DANSO).env("DANSO_LOAD_OPS", ops.to_string()).args(args), dir)
 }
 
-/// Retries a run while it is `unknown`: on a busy machine, a short fault may meet no request.
+/// Retries a run that has tested too little: on a busy machine, a short fault may meet no request.
 #[track_caller]
 pub(crate) fn conclusive(mut run: impl FnMut() -> Ran) -> Ran {
     retry(3, |_| match run() {
-        ran if ran.code == Some(2) => Err(ran.describe()),
+        ran if ran.has_tested_too_little() => Err(ran.describe()),
         ran => Ok(ran),
     })
 }
 
-/// Retries a run with the seeds 1, 2, … until it is `invalid`.
+/// Retries a run with the seeds 1, 2, … until it is `invalid`. It is for bugs that need a race.
 #[track_caller]
 pub(crate) fn finds_bug(attempts: u32, mut run: impl FnMut(&str) -> Ran) -> Ran {
     let ran = retry(attempts, |seed| match run(&seed.to_string()) {
@@ -162,9 +187,7 @@ pub(crate) fn start_counted(dir: &Path, ops: u32, args: &[&str]) -> Child {
 
 /// Runs a shell script in `dir` with `$DANSO` set.
 pub(crate) fn shell(dir: &Path, script: &str) -> Ran {
-    let mut command = outside_of_github("bash");
-    command.args(["-ec", script]).current_dir(dir).env("DANSO", DANSO);
-    Ran::new(&command.output().unwrap())
+    Ran::of(outside_of_github("bash").args(["-ec", script]).env("DANSO", DANSO), dir)
 }
 
 /// Like [`shell`], with the output that users get without `--verbose`.
@@ -183,7 +206,7 @@ fcntl.ioctl(socket.socket(), 0x8914, struct.pack("16sH22x", b"lo", 1))'"#;
         let mut command = outside_of_github("unshare");
         command.args((!nix::unistd::geteuid().is_root()).then_some("--map-root-user"));
         command.args(["--net", "bash", "-ec", &format!("{LOOPBACK_UP}\n{script}")]);
-        Ran::new(&command.current_dir(dir).env("DANSO", DANSO).output().unwrap())
+        Ran::of(command.env("DANSO", DANSO), dir)
     };
     let tried = run("");
     danso_testing::require!(tried.code == Some(0), "network namespaces: {}", tried.err);

@@ -117,12 +117,12 @@ fn timeouts_show_that_a_service_has_not_recovered() {
 }
 
 #[test]
-fn partial_recovery_is_unknown_unless_the_system_was_no_better_before() {
+fn errors_that_keep_recurring_are_unknown_even_if_they_preceded_the_fault() {
     let (_turn, services) = (turn(), Services::new());
     let run = "run outage.toml --set expect.deadline=3s --seed 1";
     services.with("pool", run).exits(2).says("pay has recovered only in part");
     services.with("pool mostly-works", run).exits(2).says("pay has recovered only in part");
-    services.with("flaky", &format!("{run} --processes 1")).exits(0).says("before any fault");
+    services.with("flaky", &format!("{run} --processes 1")).exits(2).says("http-500");
 }
 
 #[test]

@@ -101,11 +101,50 @@ fn each_node_must_recover() {
 }
 
 #[test]
+fn writes_after_the_final_reads_are_read_back() {
+    let (_turn, dir) = service();
+    // The node needs longer to start than the load lasts after the fault.
+    let ends_load = ["fault.0.args.at=1899ms", "params.settle=0"];
+    run(dir.path(), "drops", &ends_load).exits(1).says("lost");
+    // The first final reads count too, although the next write repairs the loss.
+    run(dir.path(), "hides-until-write", &ends_load).exits(1).says("lost");
+    run(dir.path(), "healthy", &ends_load).exits(0);
+    let history = shell(dir.path(), "cat danso-runs/latest/history.jsonl").out;
+    let (_, resumed) = history.split_once(r#""f":"phase","value":"recovery""#).unwrap();
+    assert!(resumed.contains(r#""type":"ok","f":"add""#), "{resumed}");
+    assert!(history.contains(r#""error-class":"outage""#), "{history}");
+}
+
+#[test]
+fn the_last_reads_and_checks_wait_for_the_failover() {
+    let (_turn, dir) = service();
+    let failover = "schedule.failover=7s";
+    run(dir.path(), "redeliver", &["params.judge=all", failover])
+        .exits(1)
+        .says("duplicate-element");
+    for repeat in [false, true] {
+        let check = format!(
+            "check=[{{ repeat = {repeat}, run = 'test -z \"$(sort {{dir}}/elements | uniq -d)\"' }}]"
+        );
+        let sets = ["params.settle=0", "expect.deadline=1s", failover, &check];
+        run(dir.path(), "redeliver", &sets).exits(1).says("check-violated");
+    }
+}
+
+#[test]
+fn a_repeated_check_runs_again_at_a_stated_deadline() {
+    let (_turn, dir) = service();
+    let check = r#"check=[{ repeat = true, run = 'test -z "$(sort {dir}/elements | uniq -d)"' }]"#;
+    let sets = ["params.settle=0", "expect.deadline=7s", check];
+    run(dir.path(), "redeliver", &sets).exits(1).says("check-violated");
+}
+
+#[test]
 fn an_error_that_may_be_a_refusal_needs_a_declaration() {
     let (_turn, dir) = service();
     run(dir.path(), "payment", &[PROMISE]).exits(2).says("may be a refusal");
     run(dir.path(), "payment", &[PROMISE, "expect.refusals=[]"]).exits(1).says("no-recovery");
-    run(dir.path(), "payment", &["expect.refusals=['402']"]).exits(0).says("add was refused");
+    run(dir.path(), "payment", &["expect.refusals=['402']"]).exits(0);
     run(dir.path(), "payment", &["expect.refusals=['']"]).exits(254).says("write []");
 }
 

@@ -18,7 +18,7 @@ mod run_folders;
 const RELEASES: [&str; 7] =
     ["runs", "61b86b71", "35cfd464", "82139489", "d3d07adc", "1d9f9a9b", "006362dd"];
 
-/// The first release whose runs made all of today's checks, and whose users' programs still work.
+/// The first release whose users' programs still work.
 const BASELINE: &str = "006362dd";
 
 /// The folder in which the files were recorded.

@@ -161,7 +161,7 @@ fn the_first_calls_after_the_deadline_may_find_broken_connections() {
     let _turn = turn();
     let Some(dir) = example() else { return };
     let ran = run(dir.path(), "pool.toml");
-    ran.exits(0).says("10 min passed in").says("no operation was tried while the deadline passed");
+    ran.exits(0).says("10 min passed in").says("recovery took at most");
 }
 
 /// The steps of the clocks in the latest run. A busy machine makes fewer, since more true time passes.

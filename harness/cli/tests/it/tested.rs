@@ -60,27 +60,27 @@ fn a_service_that_does_not_write_after_a_crash_has_not_recovered() {
 }
 
 #[test]
-fn a_declared_refusal_counts_as_working() {
+fn refusals_after_a_fault_count_as_working_only_if_the_test_names_them() {
     let dir = tempfile::tempdir().unwrap();
-    let ran = run(dir.path(), &[KILL, "target.env.MODE=sold-out"]);
-    ran.exits(0).says("after F0, take was refused");
+    let sold_out = [KILL, "target.env.MODE=sold-out", "expect.deadline=1s"];
+    run(dir.path(), &sold_out).exits(2).says("take has only been refused since F0");
+    run(dir.path(), &[&sold_out[..], &[r#"expect.refusals=["409"]"#]].concat()).exits(0);
 }
 
 #[test]
-fn operations_are_tried_again_after_the_checks_and_not_recorded() {
+fn operations_are_tried_again_after_the_checks_and_recorded() {
     let dir = tempfile::tempdir().unwrap();
     let repair = r#"check=[{run="touch {data}/repaired"}]"#;
     run(dir.path(), &[KILL, "target.env.MODE=read-only", repair]).exits(0);
     let events = events(dir.path());
-    let end = events.iter().position(|it| it["f"] == "phase" && it["value"] == "end").unwrap();
-    assert!(events[end..].iter().all(|event| event["type"] != "invoke"));
-    let note = events.iter().position(|event| event["f"] == "recovery").unwrap();
-    assert!(events[note]["value"]["kinds"][0]["ok"].as_u64().unwrap() > 0);
+    let resumed =
+        events.iter().position(|it| it["f"] == "phase" && it["value"] == "recovery").unwrap();
+    assert!(events[resumed..].iter().any(|event| event["f"] == "take" && event["type"] == "ok"));
     // As if danso had been killed during that phase.
-    let lines: Vec<_> = events[..note].iter().map(|event| format!("{event}\n")).collect();
+    let lines: Vec<_> = events[..=resumed].iter().map(|event| format!("{event}\n")).collect();
     std::fs::write(latest(dir.path()).join("history.jsonl"), lines.concat()).unwrap();
     let checked = danso(dir.path(), &["check", "danso-runs/latest", "--trust"]);
-    checked.exits(2).says("before it had tried all operations again");
+    checked.exits(2).says("the controller died");
 }
 
 #[test]

@@ -1,12 +1,12 @@
-//! What the limits of a run excuse, and which nodes call a node that has reached one.
+//! What the limits of a run excuse, and which nodes call a node that a fault has damaged.
 //!
 //! A role calls another if any of its nodes has opened a connection to any node of the other. A call
 //! to one replica may go to another after the next failover.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use danso_record::excuse;
-use danso_record::notes::{LimitUse, NodeAtLimit};
+use danso_record::excuse::{self, Damage};
+use danso_record::notes::{Dependents, LimitUse, NodeAtLimit};
 use danso_sandbox::network::Link;
 use danso_sandbox::task::lock;
 use danso_vocab::{FaultId, Injection, NodeId};
@@ -37,11 +37,21 @@ impl Cluster {
         lock(&self.limit_uses).values().any(Option::is_none)
     }
 
-    /// As [`excuse::for_recovery`], for a fault that has begun. A doubtful excuse counts.
-    pub fn excuses_recovery(&self, injection: &Injection, node: Option<NodeId>) -> bool {
-        let limits = lock(&self.limit_uses);
-        let limit = limits.get(&injection.id).and_then(Option::as_ref);
-        excuse::for_recovery(&injection.fault, limit, node).is_some()
+    /// As [`excuse::for_recovery`], for a fault that has healed, and any node. A doubtful excuse counts.
+    pub fn excuses_recovery(&self, injection: &Injection) -> bool {
+        let limit = lock(&self.limit_uses).get(&injection.id).cloned().flatten();
+        let damage = limit.map_or(Damage::Anywhere, Damage::Limit);
+        excuse::for_recovery(&injection.fault, &damage, None).is_some()
+    }
+
+    /// The record of these nodes of a fault, and of those that depend on them.
+    pub(crate) fn dependents(&self, fault: FaultId, nodes: &[NodeId]) -> Dependents {
+        let mut all = BTreeSet::new();
+        for node in nodes {
+            let NodeAtLimit { node, callers, peers, .. } = self.node_at_limit(*node, true);
+            all.extend(callers.into_iter().chain(peers).chain([node]));
+        }
+        Dependents { fault: fault.0, nodes: all.into_iter().collect() }
     }
 
     /// The record of a node that has reached a limit, or may have.

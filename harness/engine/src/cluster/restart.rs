@@ -121,12 +121,6 @@ impl Cluster {
         self.exits(node, |exits| exits.starts)
     }
 
-    /// When a running node last started again, if any has.
-    pub(crate) fn last_restart(&self) -> Option<Instant> {
-        let restarts = lock(&self.restarts);
-        restarts.nodes.values().filter(|it| it.starts > 1).filter_map(|it| it.up_since).max()
-    }
-
     /// Schedules the restart of a node that has exited on its own. Returns whether the target asks
     /// for one.
     pub(crate) fn restart_later(

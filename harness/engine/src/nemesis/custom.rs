@@ -7,6 +7,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use danso_record::excuse::ENDS_NODES;
 use danso_record::fault_kind;
 use danso_sandbox::shell::{Background, Command};
 use danso_vocab::time::parse_duration;
@@ -51,6 +52,9 @@ pub(super) static CUSTOM: Nemesis = Nemesis {
                 "a shell command that succeeds while the fault is active",
             )
             .example(r#""test -e /tmp/fault""#),
+            Arg::new(ENDS_NODES, ArgKind::Boolean, "its nodes may exit")
+                .default("false")
+                .example("true"),
             Arg::new("name", ArgKind::Text, "its name in reports")
                 .computed("the NAME of [faults.NAME], or custom")
                 .example(r#""failover""#),
@@ -73,6 +77,7 @@ fn read(args: &mut Choices<'_>) -> Result<Inject, String> {
     let heal = command(args, "heal")?.ok_or_else(|| missing("heal"))?;
     let check = command(args, "check")?;
     let timeout = args.time("timeout", |_| DEFAULT_TIMEOUT)?;
+    args.option(ENDS_NODES, false)?;
     if let Some(name) = args.args.get("name") {
         name.str().ok_or_else(|| format!("name = {name} is not a text"))?;
         args.keep("name", name.clone());

@@ -1,4 +1,5 @@
 //! [`Recorder`]: writes the history to disk as it happens. The only component that assigns times.
+//! It passes each event to the monitor of recovery too, which so sees exactly what the judge will.
 
 use std::fs::File;
 use std::io::{self, Write};
@@ -7,10 +8,13 @@ use std::path::Path;
 use std::sync::{Arc, Mutex, Weak};
 use std::time::{Duration, Instant};
 
+use danso_liveness::Monitor;
 use danso_sandbox::clock::skipping::spawn_unfiltered;
 use danso_sandbox::task::lock;
 use danso_vocab::codec::jsonl::Writer;
+use danso_vocab::error_code::ErrorClass;
 use danso_vocab::{Event, NodeId, Time};
+use tokio::sync::watch;
 
 use crate::record::progress::Interrupt;
 
@@ -30,11 +34,13 @@ pub struct Recorder {
     inner: Mutex<Inner>,
     base: Instant,
     interrupt: Interrupt,
+    unready_period: watch::Sender<Option<Time>>,
 }
 
 struct Inner {
     writer: Writer<Buffer>,
     last: Time,
+    monitor: Monitor,
     observer: Option<Observer>,
     failed: Option<String>,
 }
@@ -75,13 +81,21 @@ impl Recorder {
     ///
     /// # Errors
     /// If the file or the thread cannot be created.
-    pub fn create(path: &Path, interrupt: Interrupt) -> io::Result<Arc<Recorder>> {
+    pub fn create(
+        path: &Path,
+        monitor: Monitor,
+        interrupt: Interrupt,
+    ) -> io::Result<Arc<Recorder>> {
         let file = File::create(path)?;
         let mut writer = Writer::new(Buffer { bytes: Vec::new(), file })?;
         writer.sink().flush()?;
-        let inner = Inner { writer, last: Time::ZERO, observer: None, failed: None };
-        let recorder =
-            Arc::new(Recorder { inner: Mutex::new(inner), base: Instant::now(), interrupt });
+        let inner = Inner { writer, last: Time::ZERO, monitor, observer: None, failed: None };
+        let recorder = Arc::new(Recorder {
+            inner: Mutex::new(inner),
+            base: Instant::now(),
+            interrupt,
+            unready_period: watch::Sender::default(),
+        });
         let weak = Arc::downgrade(&recorder);
         spawn_unfiltered("recorder", move || flush_often(&weak))?;
         Ok(recorder)
@@ -90,6 +104,16 @@ impl Recorder {
     /// Reports every event to `observer` from now on.
     pub fn observe(&self, observer: Observer) {
         lock(&self.inner).observer = Some(observer);
+    }
+
+    /// Asks the monitor of recovery. No event can be recorded meanwhile.
+    pub(crate) fn ask<T>(&self, question: impl FnOnce(&Monitor) -> T) -> T {
+        question(&lock(&self.inner).monitor)
+    }
+
+    /// Follows [`Monitor::unready_period`].
+    pub(crate) fn unready_period(&self) -> watch::Receiver<Option<Time>> {
+        self.unready_period.subscribe()
     }
 
     /// The current time.
@@ -106,25 +130,38 @@ impl Recorder {
     /// than a write to the kernel; a failing disk is reported by [`Recorder::finish`] and the
     /// interrupt.
     pub fn record(&self, event: &Event) -> Time {
-        self.record_answered(event, None)
+        self.record_answered(event, None, None)
     }
 
-    /// Like [`Recorder::record`]; a completion also names the node that answered, if there is one.
-    pub(crate) fn record_answered(&self, event: &Event, answered_by: Option<NodeId>) -> Time {
+    /// Like [`Recorder::record`]; a completion also has the node that answered and the class of its error,
+    /// if there are any.
+    pub(crate) fn record_answered(
+        &self,
+        event: &Event,
+        answered_by: Option<NodeId>,
+        class: Option<ErrorClass>,
+    ) -> Time {
         let event = &*super::redact::event(event);
         let mut inner = lock(&self.inner);
         // Assigned inside the lock: file order is time order.
         let time = self.now().max(Time(inner.last.0 + 1));
         inner.last = time;
-        let written = inner.writer.write_answered(time, event, answered_by).and_then(|index| {
-            if let Some(observer) = &mut inner.observer
-                && observer(index, time, event).is_break()
-            {
-                inner.observer = None;
-            }
-            let full = inner.writer.sink().bytes.len() >= FLUSH_BYTES && inner.failed.is_none();
-            if full { inner.writer.sink().flush() } else { Ok(()) }
-        });
+        inner.monitor.observe(time, event, class);
+        if let Event::Note(_) = event {
+            let period = inner.monitor.unready_period();
+            self.unready_period
+                .send_if_modified(|known| std::mem::replace(known, period) != period);
+        }
+        let written =
+            inner.writer.write_answered(time, event, answered_by, class).and_then(|index| {
+                if let Some(observer) = &mut inner.observer
+                    && observer(index, time, event).is_break()
+                {
+                    inner.observer = None;
+                }
+                let full = inner.writer.sink().bytes.len() >= FLUSH_BYTES && inner.failed.is_none();
+                if full { inner.writer.sink().flush() } else { Ok(()) }
+            });
         if let Err(error) = written {
             self.fail(&mut inner, &error);
         }
@@ -193,7 +230,9 @@ mod tests {
     fn events_reach_the_disk_without_a_request_and_stamps_grow() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("history.jsonl");
-        let recorder = Recorder::create(&path, Interrupt::default()).unwrap();
+        let recorder =
+            Recorder::create(&path, Monitor::new(Default::default()), Interrupt::default())
+                .unwrap();
         let mut last = Time::ZERO;
         for i in 0..100 {
             let call = Call::new("write", i);
@@ -216,7 +255,9 @@ mod tests {
     fn an_observer_receives_the_indices_of_the_file_until_it_ends() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("h");
-        let recorder = Recorder::create(&path, Interrupt::default()).unwrap();
+        let recorder =
+            Recorder::create(&path, Monitor::new(Default::default()), Interrupt::default())
+                .unwrap();
         recorder.record(&Event::Note(Note::new("unseen", ())));
         let (sender, receiver) = std::sync::mpsc::channel();
         recorder.observe(Box::new(move |index, time, event| {
@@ -240,9 +281,17 @@ mod tests {
         let path = Path::new("/dev/full");
         danso_testing::require!(path.exists(), "/dev/full");
         let interrupt = Interrupt::default();
-        assert!(Recorder::create(path, interrupt.clone()).is_err(), "the first line is flushed");
+        assert!(
+            Recorder::create(path, Monitor::new(Default::default()), interrupt.clone()).is_err(),
+            "the first line is flushed"
+        );
         let dir = tempfile::tempdir().unwrap();
-        let recorder = Recorder::create(&dir.path().join("h"), interrupt.clone()).unwrap();
+        let recorder = Recorder::create(
+            &dir.path().join("h"),
+            Monitor::new(Default::default()),
+            interrupt.clone(),
+        )
+        .unwrap();
         lock(&recorder.inner).writer.sink().file = File::options().write(true).open(path).unwrap();
         recorder.record(&Event::Note(Note::new("x", ())));
         assert!(recorder.finish().is_err());

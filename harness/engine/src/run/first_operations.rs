@@ -11,8 +11,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use danso_record::errors::is_timeout;
-use danso_record::notes::recovery::ErrorClass;
 use danso_record::notes::{Exchange, FailedRehearsal};
+use danso_vocab::error_code::ErrorClass;
 use danso_vocab::error_code::ErrorCode;
 use danso_vocab::{Name, Outcome, Time};
 use tokio::time::Instant;

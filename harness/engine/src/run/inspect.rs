@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use danso_record::notes::{Recorded, RunNote};
 use danso_sandbox::process::LOG_CAP;
 use danso_sandbox::remote::Remote;
-use danso_sandbox::task;
+use danso_sandbox::task::{self, lock};
 use danso_vocab::NodeId;
 
 use super::Controller;
@@ -67,8 +67,14 @@ impl Controller {
             if self.recorder.finish().is_err() || interrupt.raised().is_some() {
                 break;
             }
+            if lock(&self.look).failed_checks.contains(&position) {
+                continue;
+            }
             self.setup.monitor.set_detail(Some(check.name.clone()));
             let (result, node) = self.await_check(position, check, &shell).await;
+            if result.holds != Some(true) {
+                lock(&self.look).failed_checks.insert(position);
+            }
             self.note(result.note().nodes(Vec::from_iter(node)));
         }
         let reason = interrupt.raised()?;

@@ -16,12 +16,15 @@ mod thinning;
 mod values;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use danso_record::notes::RunNote;
 use danso_sandbox::task::lock;
 use danso_vocab::codec::spelling::Spellings;
 use danso_vocab::driver::Performed;
+use danso_vocab::error_code::ErrorClass;
 use danso_vocab::error_code::ErrorCode;
 use danso_vocab::plan::InspectionRequest;
 use danso_vocab::{
@@ -30,24 +33,20 @@ use danso_vocab::{
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
-pub(super) use self::resume::{Attempt, Retries};
 pub(crate) use self::slots::Rate;
-use danso_record::notes::recovery::ErrorClass;
 
 use self::pauses::Pauses;
 use self::slots::Slots;
 use crate::cluster::Cluster;
 use crate::record::progress::{Interrupt, Monitor};
 use crate::record::recorder::Recorder;
-use crate::recovery::{Completion, Invocation, RecoveryWatch};
+use crate::recovery::RecoveryWatch;
 use crate::run::Identify;
 use crate::run::first_operations::FirstOperations;
-use crate::run::outages::{FailedKeys, Tally};
 use crate::run::resilience::RetryPolicy;
 use crate::target::startup::{ExpectedCall, Startup, expiry};
 use crate::target::worker::WorkerHandle;
 use crate::target::{Client, Connect, Destination, answer, deadline, refusal};
-use danso_record::errors::is_timeout;
 
 /// After this many quick failures in a row, a worker slows down: a terminated node must not flood
 /// the history with refusals.
@@ -90,7 +89,8 @@ pub(crate) struct WorkerContext {
     pub(crate) assertions: Arc<Mutex<BTreeSet<String>>>,
     /// The first operations of the load, while they are watched.
     pub(super) first_operations: Arc<Mutex<Option<FirstOperations>>>,
-    pub(super) failed_keys: Arc<Mutex<FailedKeys>>,
+    /// The number of workers whose load has no further call.
+    pub(super) exhausted_workers: Arc<AtomicU32>,
     pub(super) recovery_watch: Arc<RecoveryWatch>,
     /// With `skip-idle`, it announces each outcome to the workers that make [`Pauses`].
     pub(super) outcomes: Option<watch::Sender<()>>,
@@ -215,12 +215,15 @@ pub(crate) struct Worker {
     /// The clients of its current process, by node.
     clients: BTreeMap<NodeId, Box<dyn Client>>,
     quick_failures: u32,
-    tallies: BTreeMap<(Name, Option<NodeId>), Tally>,
+    /// The [nodes](Worker::fixed_node) at which a call of its load has succeeded.
+    served_by: BTreeSet<Option<NodeId>>,
+    /// Whether its load has not ended yet for the first time.
+    is_in_first_load: bool,
     /// Whether it made all closing operations of its last round.
     has_closed: bool,
     /// The nodes at which the closing operations have tested its client.
     tested_nodes: BTreeSet<NodeId>,
-    /// The remaining calls of its load, once that has ended.
+    /// The remaining calls of its load, once that has ended, unless there are none.
     load: Option<Calls>,
 }
 
@@ -236,7 +239,8 @@ impl Worker {
             node,
             clients,
             quick_failures: 0,
-            tallies: BTreeMap::new(),
+            served_by: BTreeSet::new(),
+            is_in_first_load: true,
             has_closed: false,
             tested_nodes: BTreeSet::new(),
             load: None,
@@ -282,9 +286,10 @@ impl Worker {
             .or_insert_with(|| self.context.handle(self.index).scope(connect))
     }
 
-    /// Its recorded operations, by their kind and their [node](Worker::fixed_node).
-    pub(crate) fn tallies(&self) -> &BTreeMap<(Name, Option<NodeId>), Tally> {
-        &self.tallies
+    /// The node that the history names for a call.
+    fn recorded_node(&mut self, call: &Call) -> Option<NodeId> {
+        let may_retry = self.context.retry_policy.may_retry();
+        recorded_node(self.client().destination(call), self.node, may_retry)
     }
 
     /// The node of a call, unless the client chooses one.
@@ -301,9 +306,28 @@ impl Worker {
             self.context.observe(&mut calls, &call, &outcome);
             self.thin_out(&mut pace).await;
         }
-        self.context.recovery_watch.retire(self.index);
-        self.load.get_or_insert(calls);
+        self.end_load(calls, &pace).await;
+        self.is_in_first_load = false;
         self
+    }
+
+    /// Keeps the remaining calls for a resumed load, unless they have ended before their time.
+    async fn end_load(&mut self, mut calls: Calls, pace: &Pace) {
+        if !*pace.over.borrow() {
+            let exhausted = self.context.exhausted_workers.fetch_add(1, Ordering::Relaxed) + 1;
+            if exhausted == self.context.workers {
+                self.context.recorder.record(&Event::Note(RunNote::LoadExhausted.note()));
+            }
+            return;
+        }
+        if self.context.interrupt.raised().is_none()
+            && let Some(call) = calls.generator.wind_down()
+        {
+            calls.next = None;
+            let (outcome, _) = self.invoke(&call, &mut calls, pace).await;
+            self.context.observe(&mut calls, &call, &outcome);
+        }
+        self.load = Some(calls);
     }
 
     /// The next call, once it is due; `None` if the generator is done or time is over first.
@@ -348,7 +372,8 @@ impl Worker {
     /// between services every key has one, so that all clients can use that of a held call.
     fn key_seed(&self, burst: Option<u64>, keys: &mut Rng) -> Option<u64> {
         let cluster = &self.context.cluster;
-        match cluster.points.requests().filter(|_| cluster.holds_requests && self.load.is_none()) {
+        match cluster.points.requests().filter(|_| cluster.holds_requests && self.is_in_first_load)
+        {
             Some(requests) => requests.contended_key().or(burst).or(Some(keys.bits())),
             None => burst,
         }
@@ -398,8 +423,7 @@ impl Worker {
         key_seed: Option<u64>,
         pace: &Pace,
     ) -> (Performed, Option<ErrorClass>) {
-        let (process, may_retry) = (self.process, self.context.retry_policy.may_retry());
-        let node = recorded_node(self.client().destination(call), self.node, may_retry);
+        let (process, node) = (self.process, self.recorded_node(call));
         self.context.record_spellings(|known| known.of_argument(&call.arg));
         let start =
             self.context.recorder.record(&Event::Invoke { process, node, call: call.clone() });
@@ -409,9 +433,7 @@ impl Worker {
             self.context.identify(call, None, start);
             requests.begin(values::operation(call, is_read, node, start, key_seed));
         }
-        let kind = (call.f.clone(), self.fixed_node(call));
-        let invocation = Invocation { worker: self.index, call, node: kind.1, time: start };
-        self.context.recovery_watch.invoke(invocation);
+        let fixed_node = self.fixed_node(call);
         let is_watched = lock(&self.context.first_operations).is_some();
         let ((outcome, class), mut answer) = answer::scope(
             is_watched,
@@ -429,32 +451,16 @@ impl Worker {
             self.context.record_spellings(|_| answer.spellings.take().unwrap_or_default());
         }
         let complete = Event::Complete { process, outcome: outcome.clone() };
-        let end = self.context.recorder.record_answered(&complete, answered_by);
+        let end = self.context.recorder.record_answered(&complete, answered_by, class);
         self.context.monitor.count(&outcome);
-        self.context
-            .recovery_watch
-            .complete(invocation, Completion { outcome: &outcome, class, time: end });
         if is_watched && let Some(first) = &mut *lock(&self.context.first_operations) {
             first.add(&call.f, start, &outcome, class, answer);
         }
-        let is_doubtful =
-            class == Some(ErrorClass::Unclear) && self.context.cluster.first_fault.get().is_some();
-        let class_of_key = if is_doubtful { Some(ErrorClass::Outage) } else { class };
-        lock(&self.context.failed_keys).add(call, kind.1, class_of_key);
-        let tally = self.tallies.entry(kind).or_default();
-        tally.has_timed_out =
-            matches!(&outcome, Outcome::Fail(error) | Outcome::Info(error) if is_timeout(error));
         if class.is_none() {
             self.context.cluster.acknowledged.add(self.context.reads.contains(&*call.f));
-            tally.in_load += u64::from(self.load.is_none());
-            tally.add_success(start, end);
-        } else if class == Some(ErrorClass::Outage) {
-            tally.add_outage(start);
-        } else if is_doubtful {
-            tally.last_unclear = start;
-        }
-        if tally.first_ok.is_some() && self.context.cluster.first_fault.get().is_none() {
-            tally.before_faults.add(class);
+            if self.is_in_first_load {
+                self.served_by.insert(fixed_node);
+            }
         }
         self.slow_down(&outcome, end - start).await;
         (Performed { invoked: start, outcome }, class)

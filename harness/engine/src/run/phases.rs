@@ -132,6 +132,20 @@ impl Controller {
         };
         self.cluster.watch_writes();
         let samples = observe::samples(&self.cluster, &self.recorder);
+        let (cpu, interrupted) = tokio::select! {
+            done = self.load_and_end(samples) => done?,
+            never = self.recovery_watch.watch_nodes(&self.cluster) => never,
+        };
+        Ok(self.stats(ready, cpu, interrupted))
+    }
+
+    /// Returns the processor time of the load, and why the run has ended early, if it has. `samples` are
+    /// taken until the first checks.
+    async fn load_and_end(
+        &self,
+        samples: impl Sized,
+    ) -> Result<(Duration, Option<String>), RunError> {
+        let interrupt = &self.setup.interrupt;
         let mut workers = self.create_workers();
         let cpu = cpu_time();
         if interrupt.raised().is_none() {
@@ -148,24 +162,7 @@ impl Controller {
         if interrupt.raised().is_none() {
             self.heal().await;
         }
-        if interrupt.raised().is_none() {
-            workers = self.closing(workers).await?;
-        }
-        drop(samples);
-        let interrupted = interrupt.raised().or(stop_load);
-        if let Some(reason) = &interrupted {
-            self.note(RunNote::Interrupted(reason.as_str()).note());
-        }
-        self.phase(Phase::End);
-        let mut interrupted = interrupted.or(self.run_checks().await);
-        if interrupted.is_none() {
-            self.test_recovery(workers).await?;
-            interrupted = interrupt.raised();
-            if let Some(reason) = &interrupted {
-                self.note(RunNote::Interrupted(reason.as_str()).note());
-            }
-        }
-        Ok(self.stats(ready, cpu, interrupted))
+        Ok((cpu, self.end(workers, || drop(samples), stop_load).await?))
     }
 
     fn stats(&self, ready: Duration, cpu: Duration, interrupted: Option<String>) -> RunStats {
@@ -224,7 +221,7 @@ impl Controller {
         let info = WorkerInfo { worker: 0, workers: 1, nodes: self.plan.target.nodes() };
         // The operation that reads the object at the end of the run reads it now, too. The
         // generator is not asked for a second step.
-        let probe = match (self.setup.closing)(info).next(&mut Rng::new(0)) {
+        let probe = match self.closing_generator(info).next(&mut Rng::new(0)) {
             Step::Invoke(call) => Some(call),
             Step::Wait(_) | Step::Done => None,
         };

@@ -11,6 +11,7 @@ use danso_vocab::{NodeId, warning};
 use tokio::time::Instant;
 
 use super::confirmation::FinalReads;
+use super::workers::GeneratorsRef;
 use super::{Controller, LateEffects, RunError};
 use crate::cluster::inspect::Check;
 use crate::cluster::inspect::command::Shell;
@@ -27,11 +28,19 @@ impl Controller {
         late: &LateEffects,
     ) -> Result<Vec<Worker>, RunError> {
         let (mut wait, mut since) = (late.wait.clone(), Instant::now());
+        let (is_first_look, has_waited_in_vain) = {
+            let look = lock(&self.look);
+            (look.number == 0, look.is_futile)
+        };
+        let first_round = |info| self.closing_generator(info);
         let (deadline, reads) = (wait.deadline, FinalReads::new(&self.setup.reads, self.plan.seed));
         loop {
             let began = if wait.rounds.is_empty() { Duration::ZERO } else { since.elapsed() };
             let generators = late.again.as_ref().filter(|_| !wait.rounds.is_empty());
-            let generators = generators.unwrap_or(&self.setup.closing);
+            let generators: GeneratorsRef<'_> = match generators {
+                Some(again) => again,
+                None => &first_round,
+            };
             let finished;
             (workers, finished) = if wait.is_confirming() {
                 reads.begin_confirming();
@@ -48,7 +57,7 @@ impl Controller {
                 if is_unchanged { Some(Backlog::default()) } else { self.measure(late).await };
             let checking = since.elapsed().saturating_sub(ended);
             since += checking;
-            *lock(&self.uncounted) += checking;
+            lock(&self.look).began += checking;
             // Slow checks get fewer rounds, since they lengthen the run.
             let pause = late.pause.max(checking);
             let whole = finished && backlog.is_some();
@@ -63,13 +72,14 @@ impl Controller {
             let is_futile = !finished
                 && round.backlog.missing == 0
                 && (self.cluster.is_broken() || ended + self.setup.closing_timeout > deadline);
-            let next = wait.next(ended, pause).filter(|_| !is_futile);
-            let watches = (late.watches
-                || self.awaits_deadline() && self.setup.stop_load.raised().is_none())
-                && began < deadline
-                && wait.ending() == Ending::Complete;
-            let next = next.or(watches.then_some(deadline));
-            if !self.await_round("final reads", &wait, since, next).await {
+            let next = wait.next(ended, pause).filter(|_| !is_futile && !has_waited_in_vain);
+            let is_complete = wait.ending() == Ending::Complete;
+            let for_duplicates =
+                (late.watches && is_first_look && began < deadline).then_some(deadline);
+            let after_timers = self.end_of_timers_after(since + began).map(|end| end - since);
+            let last = for_duplicates.max(after_timers).filter(|_| is_complete);
+            if !self.await_round("final reads", &wait, since, next.or(last)).await {
+                lock(&self.look).is_futile |= !is_complete;
                 return Ok(workers);
             }
         }
@@ -101,10 +111,11 @@ impl Controller {
         let deadline = self.cluster.rules.deadline;
         let mut wait = Wait::new(Some(position), deadline, AGREEING_ROUNDS);
         if !check.repeat {
-            self.let_deadline_pass().await;
+            // Such a check may hold only once the effects of the last writes have arrived.
+            self.await_timers(self.end_of_timers().max(self.end_of_idle_deadline())).await;
         }
         // The deadline is that of the run, but only its last third can show whether there is progress.
-        let spent = self.healed().elapsed().min(wait.last_third());
+        let spent = lock(&self.look).began.elapsed().min(wait.last_third());
         let since = Instant::now() - spent;
         let mut backlogs = BTreeSet::new();
         loop {
@@ -126,8 +137,9 @@ impl Controller {
                 is_pending: result.is_pending,
             };
             self.note(wait.push(began, lacks || result.holds.is_some(), backlog, None).note());
-            let watches = self.awaits_deadline() && wait.ending() == Ending::Complete;
-            let next = wait.next(since.elapsed(), CHECK_PAUSE).or(watches.then_some(deadline));
+            let after_watch = self.end_of_watch_after(since + began).map(|end| end - since);
+            let last = after_watch.filter(|_| wait.ending() == Ending::Complete);
+            let next = wait.next(since.elapsed(), CHECK_PAUSE).or(last);
             if !self.await_round(&check.name, &wait, since, next).await {
                 return (result, node);
             }
@@ -144,9 +156,10 @@ impl Controller {
     ) -> bool {
         let (Some(next), Some(last)) = (next, wait.rounds.last()) else { return false };
         let left = wait.deadline.saturating_sub(since.elapsed()).as_secs();
+        let pause = next.saturating_sub(since.elapsed()).as_secs();
         self.setup.monitor.set_detail(Some(match last.backlog.missing {
             0 if wait.ending() == Ending::Complete => {
-                format!("watching for duplicates for {left} s")
+                format!("{subject}: watching for late damage for {pause} s")
             }
             0 if last.whole => format!("{subject}: confirming"),
             0 => format!("{subject}: no answer; waiting up to {left} s more"),

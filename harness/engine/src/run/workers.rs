@@ -33,7 +33,7 @@ const COUNT_TIMEOUT: Duration = Duration::from_secs(60);
 const COUNT_INTERVAL: Duration = Duration::from_millis(10);
 
 /// Creates the generators of one phase or round.
-type GeneratorsRef<'a> = &'a (dyn Fn(WorkerInfo) -> Box<dyn Generator> + Send + Sync);
+pub(super) type GeneratorsRef<'a> = &'a (dyn Fn(WorkerInfo) -> Box<dyn Generator> + Send + Sync);
 
 impl Controller {
     /// Creates the workers of the plan.
@@ -55,7 +55,7 @@ impl Controller {
             spellings: self.setup.records_spellings.then(Arc::default),
             assertions: Arc::default(),
             first_operations: self.first_operations.clone(),
-            failed_keys: self.failed_keys.clone(),
+            exhausted_workers: Arc::default(),
             recovery_watch: self.recovery_watch.clone(),
             outcomes: (self.cluster.idle_time() != IdleTime::Avoided).then(watch::Sender::default),
         };
@@ -139,7 +139,7 @@ impl Controller {
 
     /// Abandons the operations that are still pending long after the load is `over`: after the time of
     /// the deadline, unless the run is to end early.
-    async fn abandon_later(
+    pub(super) async fn abandon_later(
         &self,
         mut over: watch::Receiver<bool>,
         abandon: watch::Sender<bool>,
@@ -147,7 +147,7 @@ impl Controller {
         // The caller owns the sender, so this cannot fail.
         drop(over.wait_for(|over| *over).await);
         tokio::time::sleep(DRAIN_TIMEOUT).await;
-        if !self.cluster.is_broken() {
+        if !self.cluster.is_broken() && !self.recovery_watch.has_missed_deadline() {
             self.setup.monitor.set_detail(Some("waiting for pending operations".to_owned()));
             tokio::select! {
                 () = tokio::time::sleep(self.cluster.rules.deadline.saturating_sub(DRAIN_TIMEOUT)) => {}
@@ -252,13 +252,21 @@ impl Controller {
     /// Runs the closing operations, at full speed.
     pub(super) async fn closing(&self, workers: Vec<Worker>) -> Result<Vec<Worker>, RunError> {
         self.phase(Phase::Closing);
-        self.healed.get_or_init(Instant::now);
+        lock(&self.look).began = Instant::now();
         self.cluster.end_faults();
         match &self.setup.late {
             Some(late) => self.await_effects(workers, late).await,
-            None if self.awaits_deadline() => self.close_around_deadline(workers).await,
-            None => Ok(self.closing_round(workers, &self.setup.closing).await?.0),
+            None if self.end_of_timers().is_some() || self.end_of_idle_deadline().is_some() => {
+                self.close_after_timers(workers).await
+            }
+            None => Ok(self.closing_round(workers, &|info| self.closing_generator(info)).await?.0),
         }
+    }
+
+    /// That of a worker in the current look.
+    pub(super) fn closing_generator(&self, info: WorkerInfo) -> Box<dyn Generator> {
+        let earlier_looks = lock(&self.look).number;
+        (self.setup.closing)(info, earlier_looks)
     }
 
     /// Runs one round of closing operations. Returns the workers, and whether all of them finished.
@@ -282,7 +290,7 @@ impl Controller {
             }
             false => self.setup.closing_timeout,
         };
-        let due = self.healed() + deadline + *lock(&self.time_for_first_calls);
+        let due = Instant::now() + deadline;
         let working = self.join_workers(workers.into_iter().map(|worker| {
             let calls = self.calls(&worker, generators, "closing");
             worker.close(calls, pace.clone(), due)
@@ -304,10 +312,5 @@ impl Controller {
             self.note(RunNote::ClosingStopped(limit).note());
         }
         Ok((workers, finished))
-    }
-
-    /// From when the deadline counts: the start of the closing operations, without the time that does not count.
-    pub(super) fn healed(&self) -> Instant {
-        *self.healed.get_or_init(Instant::now) + *lock(&self.uncounted)
     }
 }

@@ -17,8 +17,7 @@ use std::sync::Mutex;
 use std::time::Duration;
 
 use danso_record::fault::{awaits_nodes, begins_scenario, is_generated, may_restart_nodes};
-use danso_record::notes::recovery::AwaitedOperation;
-use danso_record::notes::{Recorded, RunNote};
+use danso_record::notes::{AwaitedOperation, Recorded, RunNote};
 use danso_record::planned::recovery_allowance;
 use danso_sandbox::task::lock;
 use danso_vocab::{Event, Injection, Plan};

@@ -1,13 +1,13 @@
-//! Refusals: answers such as "sold out", with which a working system declines an operation. The
-//! history has them like errors, but they show that the system has recovered.
+//! Refusals: answers such as "sold out", with which a working system declines an operation. They
+//! are errors, but show that the system works. The history has the class of each error.
 
 use std::cell::Cell;
 
 use danso_record::errors::is_refusal;
-use danso_record::notes::recovery::ErrorClass;
-use danso_vocab::Outcome;
+use danso_vocab::error_code::ErrorClass;
 use danso_vocab::error_code::ErrorCode;
 use danso_vocab::plan::InspectionRequest;
+use danso_vocab::{Name, Outcome};
 
 /// The codes with which danso's clients say that no complete answer arrived.
 const UNANSWERED: [&str; 7] = [
@@ -29,9 +29,16 @@ fn report(class: ErrorClass) {
     let _ = REPORTED.try_with(|reported| reported.set(class));
 }
 
-/// Reports that the current operation got a response which the test declares as a refusal.
+/// Reports that the system has declined the current operation, as in a conflict or with a response that
+/// the test declares. That counts only if the outcome is `fail`.
 pub fn declare() {
     report(ErrorClass::Refusal);
+}
+
+/// The outcome of the current operation, which the system has declined with this error.
+pub fn refused(error: impl Into<Name>) -> Outcome {
+    declare();
+    Outcome::Fail(error.into())
 }
 
 /// Reports that the error of the current operation is an outage, and not a refusal. A client calls it

@@ -10,7 +10,6 @@ use danso_engine::record::recorder::Observer;
 use danso_engine::record::run_dir::RunDir;
 use danso_engine::target::{Client, Destination, Fut, Member, NodeCommand, Target};
 use danso_engine::{RunError, RunStats, Setup, run};
-use danso_record::notes::recovery::Recovery;
 use danso_vocab::event::note;
 use danso_vocab::{Call, Event, FaultId, History, NodeId, Outcome, Process, Value};
 use nix::time::{ClockId, clock_gettime};
@@ -242,12 +241,7 @@ fn what_faults_do_to_nodes_is_noted_in_its_order() {
     assert_eq!(leads[0].nodes, [NodeId(2)]);
     assert_eq!(notes(&history, note::NODE_UP).len(), 3 + 1 + looped.len() / 2);
     let ended = history.notes().position(|(_, _, n)| n.value == "end".into()).unwrap();
-    assert!(Recovery::from_history(&history).is_some());
-    assert_eq!(
-        ended + 2,
-        history.notes().count(),
-        "only recovery follows: nothing is noted of the nodes' last end"
-    );
+    assert_eq!(ended + 1, history.notes().count(), "nothing is noted of the nodes' last end");
 }
 
 #[test]

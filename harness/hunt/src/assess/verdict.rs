@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use danso_judge::no_recovery;
+use danso_judge::recovery;
 use danso_record::anomaly::NO_RECOVERY;
 use danso_record::hunt::Found;
 use danso_vocab::Verdict;
@@ -68,10 +68,7 @@ pub(super) fn decide(
     }
     if let Some((found, rules)) = account.found.first().zip(account.requirements.assumed_recovery) {
         let name = found.anomalies.first().map_or(NO_RECOVERY, |first| &first.name);
-        return (
-            Verdict::Unknown,
-            format!("{}; {}", found.reason, no_recovery::advice(rules, name)),
-        );
+        return (Verdict::Unknown, format!("{}; {}", found.reason, recovery::advice(rules, name)));
     }
     for (objection, details) in CONDITIONS {
         let Some(mut reason) = objection(account, end) else { continue };

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use danso_engine::nemesis::{self, DrawContext, Request};
+use danso_judge::plan::closing::given_bound;
 use danso_record::hunt::OutageTarget;
 use danso_record::planned::required_availability;
 use danso_runner::common::error::usage;
 use danso_runner::shrink::deadline::{SAGA_RECOVERY, saga_recovery};
 use danso_vocab::plan::{IdleTime, Rules};
 use danso_vocab::{Injection, NodeId, Plan, Rng, Schedule, Value};
-use danso_workloads::late;
 
 use super::{Clients, DEFAULT_RATE, FixedSettings, HuntedSystem};
 
@@ -201,7 +201,7 @@ fn needs_usual_load(plan: &Plan) -> bool {
 /// The longest time that a test gives its system after healing.
 fn usual_deadline(plan: &Plan) -> Duration {
     let deadline = plan.rules.deadline;
-    let bound = late::given_bound(&plan.workload.name, &plan.workload.params).map(|(_, time)| time);
+    let bound = given_bound(plan).map(|(_, time)| time);
     bound.into_iter().chain(saga_recovery(plan)).fold(deadline, Duration::max)
 }
 
@@ -211,7 +211,7 @@ fn extend_deadline(plan: &mut Plan, outage: &Outage) {
         let extended = recovery + outage.injection.lasts * 2;
         plan.workload.params.insert(SAGA_RECOVERY.to_owned(), time(extended));
     }
-    if let Some((bound, _)) = late::given_bound(&plan.workload.name, &plan.workload.params) {
+    if let Some((bound, _)) = given_bound(plan) {
         plan.workload.params.remove(bound);
     }
     plan.rules.deadline = outage.deadline.min(Rules::MAX_DEADLINE);

@@ -1,5 +1,6 @@
 //! [`Row`]: the fields of one event as written in a file, in any format.
 
+use danso_vocab::error_code::ErrorClass;
 use danso_vocab::reading::{Token, Tokens, recycle};
 use danso_vocab::{Marks, Value};
 
@@ -17,6 +18,7 @@ pub(super) enum Field {
     Key,
     Value,
     Error,
+    ErrorClass,
     Node,
     Final,
     SeekToBeginning,
@@ -38,6 +40,7 @@ impl Field {
         Field::Key,
         Field::Value,
         Field::Error,
+        Field::ErrorClass,
         Field::Node,
         Field::Final,
         Field::SeekToBeginning,
@@ -57,6 +60,7 @@ impl Field {
             b"key" => Field::Key,
             b"node" => Field::Node,
             b"error" => Field::Error,
+            b"error-class" => Field::ErrorClass,
             b"final?" | b"final" => Field::Final,
             b"seek-to-beginning?" | b"seek-to-beginning" => Field::SeekToBeginning,
             b"rebalance-log" => Field::RebalanceLog,
@@ -82,6 +86,7 @@ impl Field {
             Field::Key => "key",
             Field::Value => "value",
             Field::Error => "error",
+            Field::ErrorClass => "error-class",
             Field::Node => "node",
             Field::Final => "final?",
             Field::SeekToBeginning => "seek-to-beginning?",
@@ -205,7 +210,9 @@ impl<'a> Row<'a> {
                 other => other == Value::Int(1),
             })
         };
-        Marks::FINAL.when(is_set(Field::Final))
+        let class = self.get(Field::ErrorClass).and_then(|it| ErrorClass::from_word(it.str()?));
+        class.map(Marks::of_error).unwrap_or_default()
+            | Marks::FINAL.when(is_set(Field::Final))
             | Marks::SEEK_TO_BEGINNING.when(is_set(Field::SeekToBeginning))
             | Marks::REBALANCED.when(is_set(Field::RebalanceLog))
     }

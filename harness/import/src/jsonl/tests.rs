@@ -41,7 +41,7 @@ fn the_node_that_answered_is_not_the_node_of_the_operation() {
         let invoke = Event::Invoke { process, node, call: Call::new("read", ()) };
         writer.write(Time(2 * at), &invoke).unwrap();
         let complete = Event::Complete { process, outcome };
-        writer.write_answered(Time(2 * at + 1), &complete, answered).unwrap();
+        writer.write_answered(Time(2 * at + 1), &complete, answered, None).unwrap();
     }
     let history = read(writer.sink(), Tail::Strict).unwrap().history;
     let nodes: Vec<_> = history.ops().map(|op| (op.node(), op.answered_by())).collect();

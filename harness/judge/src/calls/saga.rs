@@ -48,7 +48,7 @@ pub(super) fn select<'i>(
     });
     let fault = faults.max_by_key(|fault| (calls.contains(&fault.call), fault.time));
     if calls.is_empty() {
-        let closing = record.timeline.phase(Phase::Closing).unwrap_or(Time(u64::MAX));
+        let closing = record.timeline.first_phase(Phase::Closing).unwrap_or(Time(u64::MAX));
         let earlier = own.iter().rev().filter(|at| logged(at).sent < closing);
         calls.extend(earlier.take(LAST_CALLS));
     }

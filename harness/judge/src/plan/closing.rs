@@ -7,18 +7,23 @@ use std::time::Duration;
 use danso_record::notes::late::{AGREEING_ROUNDS, Wait};
 use danso_record::planned::CLOSING_TIMEOUT;
 use danso_vocab::Plan;
-use danso_workloads::late::{self, Repetition};
+use danso_workloads::end_of_run::{Closing, EndOfRun, Repetition};
 
-use super::saga;
+use super::{end_of_run, params, saga};
 
 /// The longest `settle` that is part of the usual closing phase.
 const INCLUDED_SETTLE: Duration = Duration::from_secs(15);
 
 /// How the closing operations of a plan are repeated; `None` if they run once.
 pub fn repetition(plan: &Plan) -> Option<Repetition> {
-    let (name, params) = (&plan.workload.name, &plan.workload.params);
-    let is_bounded = late::bound(name).is_some_and(|(bound, _)| params.contains_key(bound));
-    late::repetition(name, params).filter(|_| !is_bounded)
+    let EndOfRun { bound, repetition, .. } = end_of_run(plan);
+    let is_bounded = bound.is_some_and(|bound| plan.workload.params.contains_key(bound.name));
+    repetition.filter(|_| !is_bounded)
+}
+
+/// The parameter with which a plan bounds the delay of effects, and its time.
+pub fn given_bound(plan: &Plan) -> Option<(&'static str, Duration)> {
+    end_of_run(plan).given_bound(&params(plan))
 }
 
 /// The wait of a plan for its final reads, before the first round.
@@ -35,21 +40,18 @@ pub fn rounds(plan: &Plan) -> Option<Wait> {
 }
 
 fn confirms(plan: &Plan) -> bool {
-    let repetition = late::repetition(&plan.workload.name, &plan.workload.params);
-    repetition.is_some_and(|it| it.reads_replicas)
+    end_of_run(plan).repetition.is_some_and(|it| it.reads_replicas)
 }
 
 /// Whether a plan forbids duplicates, and can repeat its final reads to find them.
 pub fn can_watch(plan: &Plan) -> bool {
-    let (name, params) = (&plan.workload.name, &plan.workload.params);
-    late::forbids_duplicates(name, params)
-        && (name == danso_workloads::saga::NAME || repetition(plan).is_some())
+    let EndOfRun { forbids_duplicates, closing, .. } = end_of_run(plan);
+    forbids_duplicates && (closing == Closing::Watches || repetition(plan).is_some())
 }
 
 /// How much longer than usual one round of closing operations may take.
 pub fn extra_round_time(plan: &Plan) -> Duration {
-    let params = danso_vocab::Params::stored(plan.workload.params.clone());
-    let settle = params.millis("settle", 0..=u32::MAX).ok();
+    let settle = params(plan).millis("settle", 0..=u32::MAX).ok();
     let settle = settle.filter(|settle| *settle > INCLUDED_SETTLE).unwrap_or_default();
     settle.saturating_add(saga::extra_closing_time(plan))
 }

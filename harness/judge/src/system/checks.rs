@@ -24,7 +24,7 @@ pub(super) fn judge(
     tables: &[Value],
     deadline: Duration,
 ) -> Result<Examined, DamagedNote> {
-    let results = CheckResult::all(history)?;
+    let results = CheckResult::latest(CheckResult::all(history)?);
     let (mut anomalies, mut gaps, mut held) = (Vec::new(), Vec::new(), Vec::new());
     let mut facts = Vec::new();
     for (position, table) in tables.iter().enumerate() {

@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use danso_record::notes::Recorded;
 use danso_record::notes::late::Round;
-use danso_vocab::event::note;
 use danso_vocab::{Call, Event, History, Name, Op, OpId, Outcome, Process, Status, Time, Value};
 
 use crate::guesses::add_parts;
@@ -35,8 +34,7 @@ pub(super) struct Object<'h> {
 /// The objects of a run, and the successful closing reads of all rounds.
 pub(super) fn objects<'h>(history: &'h History, reads: &[Name]) -> (Vec<Object<'h>>, Vec<Op<'h>>) {
     let is_read = |op: &Op<'_>| reads.iter().any(|f| f == op.f());
-    let mut phases = history.notes().filter(|(_, _, it)| it.f == note::PHASE);
-    let closing = phases.find(|(_, _, it)| it.value.str() == Some("closing")).map(|it| it.1);
+    let closing = history.closing_phase().map(|(_, time)| time);
     let is_closing = |op: &Op<'_>| closing.is_some_and(|from| op.inv_time() >= from);
     let answers: Vec<_> =
         history.ops().filter(|op| op.is_ok() && is_read(op) && is_closing(op)).collect();

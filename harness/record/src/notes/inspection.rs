@@ -3,9 +3,11 @@
 //! The recorder replaces secrets in every text of a note. So whatever decides a verdict is a number
 //! or a boolean: checks and patterns are identified by their position in the plan.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
-use super::recorded::Recorded;
+use super::recorded::{Noted, Recorded};
 
 /// The result of one check.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -39,6 +41,13 @@ pub struct CheckResult {
 impl CheckResult {
     /// The most lines of its output that are recorded. One more counts the others.
     pub const MAX_OUTPUT_LINES: usize = 40;
+
+    /// The last result of each check among these, in the order of the checks. One that has held runs
+    /// again if the load resumes.
+    pub fn latest(all: Vec<Noted<CheckResult>>) -> Vec<Noted<CheckResult>> {
+        let by_check = all.into_iter().map(|noted| (noted.2.check, noted));
+        by_check.collect::<BTreeMap<_, _>>().into_values().collect()
+    }
 
     /// Whether some of what it printed is missing. Earlier releases only counted further lines.
     pub fn lacks_output(&self) -> bool {

@@ -9,10 +9,11 @@
 
 use std::time::Duration;
 
-use danso_vocab::History;
+use danso_vocab::{History, Note};
 use serde::{Deserialize, Serialize};
 
 use super::recorded::{DamagedNote, Recorded};
+use super::{Phase, RunNote};
 
 /// The number of complete rounds in a row that usually end a wait.
 pub const AGREEING_ROUNDS: usize = 2;
@@ -148,13 +149,25 @@ impl Wait {
         self.confirms && self.agreeing().len() >= self.agreeing && self.ending() != Ending::Complete
     }
 
-    /// This wait with the rounds that a history records.
+    /// This wait with the rounds that a history records. A run waits again each time that its load has
+    /// resumed. The first wait that was not complete counts, or else the last.
     ///
     /// # Errors
     /// If their notes are damaged.
     pub fn recorded(self, history: &History) -> Result<Wait, DamagedNote> {
-        let rounds = Round::all(history)?.into_iter().map(|(.., round)| round);
-        Ok(Wait { rounds: rounds.filter(|round| round.check == self.check).collect(), ..self })
+        let is_resumption =
+            |note: &Note| RunNote::from_note(note) == Some(RunNote::Phase(Phase::Recovery));
+        let resumptions = history.notes().filter(|(.., note)| is_resumption(note));
+        let rounds = Round::all(history)?.into_iter();
+        let mut rounds = rounds.filter(|(.., round)| round.check == self.check).peekable();
+        for (_, resumed, _) in resumptions {
+            let own = std::iter::from_fn(|| rounds.next_if(|(time, ..)| *time < resumed));
+            let wait = Wait { rounds: own.map(|(.., round)| round).collect(), ..self.clone() };
+            if wait.ending() != Ending::Complete {
+                return Ok(wait);
+            }
+        }
+        Ok(Wait { rounds: rounds.map(|(.., round)| round).collect(), ..self })
     }
 
     /// Adds a round that began `after` the first one, and returns it.

@@ -49,12 +49,6 @@ pub struct DamagedNote {
     why: String,
 }
 
-impl DamagedNote {
-    pub(super) fn new(index: u32, why: &str) -> DamagedNote {
-        DamagedNote { index, why: why.to_owned() }
-    }
-}
-
 fn value(json: serde_json::Value) -> Value {
     use serde_json::Value as Json;
     match json {

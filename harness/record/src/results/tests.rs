@@ -73,7 +73,10 @@ fn judgement(text: &str) -> Judgement {
             Finding::unknown("list-append", "open"),
         ],
         reason: text(),
-        doubts: vec![Doubt { rule: "healing".into(), cause: Cause::System, reason: text() }],
+        doubts: vec![Doubt {
+            findings: vec!["coverage".into()],
+            ..Doubt::new("healing", Cause::System, text())
+        }],
         is_valid_as_performed: true,
         explanations: vec![Explanation::default()],
         levels: [("list-append".into(), levels)].into(),

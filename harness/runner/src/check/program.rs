@@ -39,7 +39,7 @@ pub fn checkers(workload: &RunWorkload, params: &Params, trust: Trust) -> Vec<Bo
 
 /// The checkers that find out what a round of final reads lacks.
 pub(crate) fn measuring_checkers(workload: &RunWorkload, params: &Params) -> Vec<Box<dyn Checker>> {
-    with_program(workload, &danso_workloads::late::measuring(params), Trust::Granted, true)
+    with_program(workload, &danso_workloads::measuring(params), Trust::Granted, true)
 }
 
 fn with_program(

@@ -1,23 +1,22 @@
 //! [`Parts`]: the code of a run: target, workload and clients by name, or supplied by a program
 //! that uses danso as a library.
 
-use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use danso_engine::cluster::inspect::Inspection;
 use danso_engine::record::progress::Monitor;
-use danso_engine::run::{Generators, WithKey};
+use danso_engine::run::{ClosingGenerators, Generators, WithKey};
 use danso_engine::target::Connect;
 use danso_engine::target::parts::TargetParts;
 use danso_record::notes::late::Wait;
-use danso_sandbox::task::lock;
 use danso_vocab::plan::WorkloadPlan;
 use danso_vocab::workload::MakeGenerator;
 use danso_vocab::{ParamError, Params, Plan};
-use danso_workloads::UsedKeys;
+use danso_workloads::Round;
 use danso_workloads::custom::{self, Definition};
-use danso_workloads::late::{Repetition, Round};
+use danso_workloads::end_of_run::{EndOfRun, Repetition};
+use danso_workloads::{UsedKeys, after_closings};
 
 use crate::common::error::usage;
 use crate::plan::lookup::{self, LookupError};
@@ -73,14 +72,14 @@ pub struct Parts {
     pub(crate) rounds: Option<Wait>,
     /// How long the run watches for duplicates, at least.
     pub(crate) watch_time: Duration,
-    /// Whether the closing reads leave out the keys that the load did not use.
-    skips_unused_keys: bool,
+    /// What the workload declares. That of a program declares nothing, whatever its name.
+    end: EndOfRun,
 }
 
 /// The generators of one run.
 pub(crate) struct RunGenerators {
     pub load: Generators,
-    pub closing: Generators,
+    pub closing: ClosingGenerators,
     /// The later rounds of closing operations.
     pub again: Option<Generators>,
     /// The state of these generators, if pairs take the place of the load.
@@ -120,7 +119,9 @@ impl Parts {
         let connect = own.connect.clone();
         let repetition =
             danso_judge::plan::closing::repetition(plan).filter(|_| own.workload.is_none());
-        let skips_unused_keys = own.workload.is_none();
+        let end = own
+            .workload
+            .map_or_else(|| danso_judge::plan::end_of_run(plan), |_| EndOfRun::default());
         Ok(Parts {
             target,
             workload,
@@ -130,23 +131,22 @@ impl Parts {
             repetition,
             rounds: danso_judge::plan::closing::rounds(plan).filter(|_| own.workload.is_none()),
             watch_time: closing::watch_time(plan),
-            skips_unused_keys,
+            end,
         })
     }
 
     /// The generators of one run.
     pub(crate) fn generators(&self, monitor: &Arc<Monitor>) -> RunGenerators {
-        let all = self.of_workload(monitor);
-        let used = UsedKeys::new(self.workload.spec.name, &self.params);
+        let used = self.end.keys.map(UsedKeys::new);
+        let all = self.of_workload(monitor, used.clone());
         // Pairs do not use the generators of the load, which record the keys.
-        let Some(used) = used.filter(|_| self.skips_unused_keys && all.pairs.is_none()) else {
-            return all;
-        };
-        let restricted = |inner: Generators| -> Generators {
-            let used = used.clone();
-            Box::new(move |info| used.restrict(inner(info)))
-        };
-        let (closing, again) = (restricted(all.closing), all.again.map(restricted));
+        let Some(used) = used.filter(|_| all.pairs.is_none()) else { return all };
+        let (of_closing, of_again) = (used.clone(), used.clone());
+        let closing: ClosingGenerators =
+            Box::new(move |info, earlier| of_closing.restrict((all.closing)(info, earlier)));
+        let again = all
+            .again
+            .map(|again| -> Generators { Box::new(move |info| of_again.restrict(again(info))) });
         RunGenerators {
             load: Box::new(move |info| used.record((all.load)(info))),
             closing,
@@ -156,39 +156,30 @@ impl Parts {
         }
     }
 
-    /// Bundled workloads that replace their keys have calls that fit any key. A write is made only once on
-    /// each, since its value must stay unique there.
+    /// A bundled workload moves the call that it has drawn, so its value stays unique.
     fn with_key(&self) -> Option<WithKey> {
-        if !matches!(self.workload.source, WorkloadSource::Bundled)
-            || self.params.get("ops-per-key").is_nil()
-        {
+        if !self.end.retries_keys {
             return None;
         }
-        let reads: Vec<_> = self.workload.reads().cloned().collect();
-        let last_writes = Mutex::new(BTreeMap::new());
-        Some(Arc::new(move |call, key, worker, _| {
-            let moved = call.clone().on(key.clone());
-            let is_repeated = moved == *call
-                || lock(&last_writes).insert(worker, moved.clone()).as_ref() == Some(&moved);
-            (reads.contains(&call.f) || !is_repeated).then_some(moved)
-        }))
+        Some(Arc::new(|call, key, _, _| Some(call.clone().on(key.clone()))))
     }
 
-    fn of_workload(&self, monitor: &Arc<Monitor>) -> RunGenerators {
+    fn of_workload(&self, monitor: &Arc<Monitor>, used: Option<UsedKeys>) -> RunGenerators {
         if let WorkloadSource::Saga = self.workload.source {
             let (load, closing) = saga::generators(&self.params, monitor.clone(), self.watch_time);
+            let closing = Box::new(move |info, _| closing(info));
             return RunGenerators { load, closing, again: None, pairs: None, with_key: None };
         }
         if let WorkloadSource::Table(definition) = &self.workload.source {
             let run = custom::Run::new(Definition::clone(definition));
             let closing =
                 |run: custom::Run| -> Generators { Box::new(move |info| run.closing(info)) };
-            let retried = run.clone();
+            let (retried, closed) = (run.clone(), run.clone());
             return RunGenerators {
                 with_key: Some(Arc::new(move |call, key, worker, rng| {
                     retried.call_on(&call.f, key, worker, rng)
                 })),
-                closing: closing(run.clone()),
+                closing: Box::new(move |info, _| closed.closing(info)),
                 again: self.repetition.map(|_| closing(run.for_later_rounds())),
                 pairs: definition.pairs().map(|_| run.clone()),
                 load: Box::new(move |info| run.load(info)),
@@ -196,11 +187,17 @@ impl Parts {
         }
         let of_round = |round: Round| self.repetition.map(|_| round.params(&self.params));
         let first = of_round(Round::First).unwrap_or_else(|| self.params.clone());
+        let make = self.workload.spec.closing;
+        let closing = move |info, earlier| {
+            let params = after_closings(&first, earlier);
+            let with_keys = used.as_ref().map(|used| used.add_to(&params));
+            make(&with_keys.unwrap_or(params), info).expect("settings were tried when planning")
+        };
         RunGenerators {
             with_key: self.with_key(),
             pairs: None,
             load: independent(self.workload.spec.generator, self.params.clone()),
-            closing: independent(self.workload.spec.closing, first),
+            closing: Box::new(closing),
             again: of_round(Round::Later)
                 .map(|params| independent(self.workload.spec.closing, params)),
         }

@@ -211,7 +211,11 @@ fn draw_filled(spec: &Spec, own: &Overrides, seed: u64) -> anyhow::Result<Plan> 
         schedule,
         left_out,
         expect,
-        rules: Rules { excludes_half_open: spec.excludes(Exclusion::HalfOpen), ..spec.rules },
+        rules: Rules {
+            failover: spec.style()?.failover,
+            excludes_half_open: spec.excludes(Exclusion::HalfOpen),
+            ..spec.rules
+        },
         requested: RequestedFaults { names_points, ..requested },
         inspection: spec.inspection_request(),
         settings: ChosenSettings::default(),

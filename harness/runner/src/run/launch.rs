@@ -122,6 +122,9 @@ impl Launch<'_> {
         if let Some(note) = stored::rules_note(self.plan) {
             self.observer.message(note);
         }
+        if let Some(note) = crate::plan::closing::long_wait(self.plan) {
+            self.observer.message(&note);
+        }
         let mut warnings = Vec::new();
         if let WorkloadSource::Table(definition) = &self.parts.workload.source {
             warnings.extend(definition.warnings());
@@ -243,6 +246,7 @@ impl Launch<'_> {
         let setup = Setup {
             rehearsal: self.rehearsal(run_dir),
             records_spellings: self.has_model_outside_python(),
+            obligations: danso_judge::plan::obligations(self.plan),
             with_key,
             identify: crate::plan::saga::identify(self.plan),
             target: target.clone(),

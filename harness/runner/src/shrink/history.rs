@@ -169,11 +169,13 @@ fn written(whole: &History, part: &Restricted, timed: bool) -> std::io::Result<(
         match event {
             Event::Invoke { process, .. } => {
                 let original = whole.op(OpId(*index)).filter(|_| numbered);
-                answering.insert(process, original.and_then(Op::answered_by));
+                answering.insert(process, original);
                 writer.write_marked(time, event, ops.next().map(Op::marks).unwrap_or_default())?
             }
             Event::Complete { process, .. } => {
-                writer.write_answered(time, event, answering.remove(process).flatten())?
+                let original = answering.remove(process).flatten();
+                let class = original.and_then(Op::error_class);
+                writer.write_answered(time, event, original.and_then(Op::answered_by), class)?
             }
             _ => writer.write(time, event)?,
         };

@@ -70,6 +70,9 @@ fn smallest(plan: &Plan, base: Option<&base::Base>, path: &Path) -> anyhow::Resu
         let exclude = Value::List(vec!["half-open".into()]);
         file.top.push(("hunt", Value::Map([("exclude".to_owned(), exclude)].into())));
     }
+    if let Some(failover) = plan.rules.failover {
+        file.top.push(("schedule", Value::from_entries([("failover", time(failover))])));
+    }
     base.iter().for_each(|base| base.extend(&mut file, plan));
     if let (Some(model), Some(_)) = (file.params.get_mut("model"), file.workload_table) {
         let file = std::path::absolute(path)?;

@@ -300,6 +300,7 @@ mod tests {
             left_out: vec!["clock: not here".to_owned()],
             expect: Expect::default(),
             rules: Rules {
+                failover: Some(Duration::from_secs(3)),
                 deadline: Duration::from_millis(1500),
                 promise: Promise::Test,
                 excludes_half_open: true,

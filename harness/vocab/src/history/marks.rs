@@ -2,7 +2,10 @@
 
 use std::ops::{BitOr, BitOrAssign};
 
-/// A set of the flags that Jepsen adds to the invocation or the completion of an operation.
+use crate::error_code::ErrorClass;
+
+/// The flags that Jepsen adds to the invocation or the completion of an operation, and the class of its
+/// error.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Marks(u8);
 
@@ -15,6 +18,20 @@ impl Marks {
     pub const SEEK_TO_BEGINNING: Marks = Marks(2);
     /// See [`Op::was_rebalanced`](super::Op::was_rebalanced).
     pub const REBALANCED: Marks = Marks(4);
+
+    /// The flag for an error of this class.
+    pub fn of_error(class: ErrorClass) -> Marks {
+        match class {
+            ErrorClass::Refusal => Marks(8),
+            ErrorClass::Outage => Marks(16),
+            ErrorClass::Unclear => Marks(32),
+        }
+    }
+
+    /// The class whose flag it has.
+    pub fn error_class(self) -> Option<ErrorClass> {
+        ErrorClass::ALL.into_iter().find(|class| self.contains(Marks::of_error(*class)))
+    }
 
     /// Whether it has all flags of `other`.
     pub fn contains(self, other: Marks) -> bool {

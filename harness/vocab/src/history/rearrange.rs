@@ -82,6 +82,18 @@ impl History {
         self
     }
 
+    /// The events of a run before this index, at which no operation may be pending.
+    #[must_use]
+    pub fn until(&self, index: u32) -> History {
+        let mut earlier = self.clone();
+        let rows = self.events.partition_point(|event| event.inv_index < index);
+        earlier.rows.truncate(rows);
+        earlier.events.truncate(rows);
+        earlier.by_id.retain(|row| (*row as usize) < rows);
+        earlier.notes.retain(|(at, ..)| *at < index);
+        earlier
+    }
+
     /// Changes all timestamps. Their order must stay the same.
     #[doc(hidden)]
     pub fn retime(&mut self, to: impl Fn(u64) -> u64) {

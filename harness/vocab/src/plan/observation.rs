@@ -9,8 +9,8 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Observation {
-    /// Whether operations work again after each fault, at each node and on each key.
-    Recovery,
+    /// Every request and the class of its error, until operations work again after each fault.
+    Obligations,
     /// Rounds of final reads until late effects have arrived, and the reads that confirm them.
     LateEffects,
     /// Whether a time limit has stopped the closing operations.
@@ -22,7 +22,7 @@ pub enum Observation {
 impl Observation {
     /// Those of every run of this danso.
     pub fn all() -> BTreeSet<Observation> {
-        use Observation::{ClosingLimit, LateEffects, Recovery, ScenarioClocks};
-        BTreeSet::from([Recovery, LateEffects, ClosingLimit, ScenarioClocks])
+        use Observation::{ClosingLimit, LateEffects, Obligations, ScenarioClocks};
+        BTreeSet::from([Obligations, LateEffects, ClosingLimit, ScenarioClocks])
     }
 }

@@ -16,6 +16,9 @@ pub struct Rules {
     pub deadline: Duration,
     /// Whether the system must have recovered by then.
     pub promise: Promise,
+    /// `schedule.failover`, if the test states it.
+    #[serde(rename = "failover_ns", with = "nanos::optional", default)]
+    pub failover: Option<Duration>,
     /// Whether a node closes its connections after a power failure, because the test excludes
     /// half-open ones.
     pub excludes_half_open: bool,
@@ -71,6 +74,7 @@ impl Default for Rules {
         Rules {
             deadline: Duration::from_secs(30),
             promise: Promise::None,
+            failover: None,
             excludes_half_open: false,
             idle_time: IdleTime::Avoided,
         }

@@ -21,6 +21,7 @@ mod tests;
 use std::sync::Arc;
 use std::time::Duration;
 
+use danso_engine::target::refusal;
 use danso_engine::target::{Client, Fut};
 use danso_vocab::codec::json;
 use danso_vocab::error_code::ErrorCode;
@@ -202,7 +203,7 @@ impl Connection {
         match (status, json::from_str(&String::from_utf8_lossy(&body))) {
             (200, body) => body.map_err(|error| bad_response(&error.to_string())),
             (400, Ok(body)) if body.get("code") == Some(&Value::Int(OUT_OF_RANGE)) => {
-                Err(Outcome::Fail("out-of-range".into()))
+                Err(refusal::refused("out-of-range"))
             }
             _ => Err(Outcome::Info(format!("http-{status}").into())),
         }

@@ -17,6 +17,7 @@
 
 use std::collections::BTreeSet;
 
+use danso_engine::target::refusal;
 use danso_vocab::{Outcome, Value};
 
 /// Codes from here on are defined by users.
@@ -42,6 +43,8 @@ const DEFINITE: [(i64, &str); 9] = [
     (MISMATCH, "precondition-failed"),
     (30, "txn-conflict"),
 ];
+/// Those with which a working system declines a request.
+const REFUSALS: [i64; 5] = [14, NO_KEY, 21, MISMATCH, 30];
 const INDEFINITE: [(i64, &str); 2] = [(0, "timeout"), (13, "crash")];
 /// The maximum length of an error's text.
 const MAX_TEXT_LENGTH: usize = 120;
@@ -64,6 +67,9 @@ pub(super) fn outcome(body: &Value, definite: &BTreeSet<i64>) -> Outcome {
     }
     let known =
         |list: &[(i64, &'static str)]| list.iter().find(|(c, _)| *c == code).map(|(_, w)| *w);
+    if REFUSALS.contains(&code) || definite.contains(&code) {
+        refusal::declare();
+    }
     if let Some(word) = known(&DEFINITE) {
         return Outcome::Fail(format!("{code} {word}{text}").into());
     }

@@ -140,10 +140,11 @@ fn workload(workload: &Workload) -> Entry {
         about: checker.decides(),
         anomalies: checker.anomalies().to_vec(),
     });
+    let bound = danso_workloads::end_of_run(workload.name, &params).bound;
     let settings = workload.params.iter().map(|param| {
         let setting = Setting::from(param);
-        match danso_workloads::late::bound(workload.name) {
-            Some((bound, _)) if bound == param.name => {
+        match &bound {
+            Some(bound) if bound.name == param.name => {
                 Setting { default: danso_vocab::Value::Nil, ..setting }
             }
             _ => setting,

@@ -27,19 +27,22 @@ def elements():
 
 class Handler(BaseHTTPRequestHandler):
     requests = 0
+    has_written = False
 
     def do_POST(self):
         if MODE == "slow" and elements():
             time.sleep(8)
         status = self.status({"read-only": 500, "payment": 402})
-        if status == 200:
+        if status == 200 and not (MODE == "drops" and IS_RESTARTED):
             add(self.path[1:])
+            Handler.has_written = True
         self.respond(status, "null")
 
     def do_GET(self):
         Handler.requests += 1
         is_mixed_up = MODE == "mixed-up" and Handler.requests == 1
-        self.respond(self.status({}), "OK" if is_mixed_up else json.dumps(elements()))
+        hidden = int(MODE == "hides-until-write" and IS_RESTARTED and not Handler.has_written)
+        self.respond(self.status({}), "OK" if is_mixed_up else json.dumps(elements()[hidden:]))
 
     def status(self, by_mode):
         if not IS_RESTARTED:

@@ -69,19 +69,23 @@ fn replay(release: &str, name: &str) {
     };
     let printed = counted(dir, 10, &["replay", name, "-n", "1"]).exits(code).describe();
     let has_note = printed.lines().any(|line| line.starts_with("note: ") && line.contains(NOTE));
-    assert_eq!(has_note, is_before(release, BASELINE), "{printed}");
+    assert!(has_note, "{printed}");
 
     let replayed = shell(dir, "find danso-runs -name history.jsonl -printf %h").out;
     let runs = [name, replayed.as_str()].map(|run| dir.join(run));
     let mut plan = read_json(&runs[1].join("plan.json"));
     // The new run observes all that today's rules need.
-    assert_eq!(plan["observations"] == migrated["observations"], !has_note);
+    assert_ne!(plan["observations"], migrated["observations"]);
     plan["observations"] = migrated["observations"].clone();
     assert_eq!(plan, migrated);
 
     let [stored, new] = runs.each_ref().map(|run| phases(run));
     if !is_before(release, BASELINE) {
-        assert!(new.iter().map(|it| &it.0).eq(stored.iter().map(|it| &it.0)), "{new:?}");
+        // What follows the first checks depends on the rules.
+        let [stored, new] = [&stored, &new].map(|phases| {
+            Vec::from_iter(phases.iter().map(|it| &it.0).take_while(|phase| **phase != "end"))
+        });
+        assert_eq!(new, stored);
     }
     // The number of operations depends on the machine.
     let common = load(&stored).len().min(load(&new).len()).max(1);

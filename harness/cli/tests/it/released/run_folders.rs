@@ -49,11 +49,17 @@ fn advises_replay(results: &Value) -> bool {
 }
 
 /// Whether a run did not make one of today's checks that applies to it.
-fn lacks_evidence(release: &str, name: &str, stored: &Value) -> bool {
+fn lacks_evidence(release: &str, dir: &Path, name: &str, stored: &Value) -> bool {
     let had_fault = items(&stored["faults"]).any(|fault| !fault["start_ns"].is_null());
     let has_rounds = ["crdt-set", "late", "replicas"].contains(&name);
     let has_pairs_without_clock = name == "pairs" && is_before(release, "1d9f9a9b");
-    is_before(release, BASELINE) && (had_fault || has_rounds || has_pairs_without_clock)
+    let history = std::fs::read_to_string(dir.join(name).join("history.jsonl")).unwrap();
+    let is_unclassified =
+        |line: &str| line.contains(r#","error":"#) && !line.contains(r#","error":"mismatch"#);
+    let had_errors = name != "pairs" && history.lines().any(is_unclassified);
+    had_fault
+        || had_errors
+        || is_before(release, BASELINE) && (has_rounds || has_pairs_without_clock)
 }
 
 /// Checks a stored run again, and compares the results with the stored ones.
@@ -61,7 +67,8 @@ pub(super) fn assert_is_judged_anew(release: &str, dir: &Path, name: &str) {
     println!("{release}/{name}");
     let stored = results(&dir.join(name));
     let ran = danso(dir, &["check", name, "--json", "--trust"]);
-    let becomes_unknown = stored["verdict"] == "valid" && lacks_evidence(release, name, &stored);
+    let becomes_unknown =
+        stored["verdict"] == "valid" && lacks_evidence(release, dir, name, &stored);
     ran.exits(if becomes_unknown { 2 } else { exit_code(&stored) });
     let checked: Value = serde_json::from_str(&ran.out).unwrap();
     assert!(!becomes_unknown || advises_replay(&checked), "{}", ran.out);
@@ -81,7 +88,7 @@ pub(super) fn assert_is_judged_anew(release: &str, dir: &Path, name: &str) {
     if stored.get("explanations").is_some() {
         assert_eq!(explanations(&checked), explanations(&stored));
     }
-    if is_before(release, BASELINE) {
+    if is_before(release, BASELINE) || lacks_evidence(release, dir, name, &stored) {
         let today = doubts(&checked);
         assert!(doubts(&stored).iter().all(|doubt| today.contains(doubt)), "{today:?}");
     } else {

@@ -84,29 +84,34 @@ fn deadlocks_are_failures_only_if_nothing_remains(port: u16) {
                 "UPDATE pair SET n = n + 1 WHERE id = 1 - {{value}} % 2",
             ] }}"#
         );
-        let load = ["load.processes=6", "load.time=2s"];
-        run_valid(port, &set(engine, engine, "", &add), &load).records("1213", outcome);
+        let mut settings = vec!["load.processes=6", "load.time=2s"];
+        if outcome == "info" {
+            settings.push(r#"expect.refusals=["1213"]"#);
+        }
+        run_valid(port, &set(engine, engine, "", &add), &settings).records("1213", outcome);
     }
 }
 
 fn only_what_changed_nothing_is_a_failure(port: u16) {
     let add = r#"{ send = "INSERT INTO odd SELECT {value} FROM DUAL WHERE {value} % 2", ok = "affected | expect 1 | nil" }"#;
     run_valid(port, &set("odd", "InnoDB", "", add), &[]).records("mismatch", "fail");
+    // Errors that may have had an effect are no refusals by themselves.
+    let normal = [r#"expect.refusals=["mismatch", "1146"]"#];
     let routines = r#"
         """CREATE FUNCTION put(x BIGINT) RETURNS BIGINT DETERMINISTIC
            BEGIN INSERT INTO routine VALUES (x); RETURN x % 2; END""",
         """CREATE PROCEDURE results(x BIGINT) BEGIN INSERT INTO routine VALUES (x); SELECT x % 3;
            SELECT 7; IF x % 3 = 2 THEN SELECT * FROM missing; END IF; END""""#;
     let add = r#"{ send = "SELECT put({value})", ok = "expect 1 | nil" }"#;
-    run_valid(port, &set("routine", "InnoDB", routines, add), &[]).records("mismatch", "info");
+    run_valid(port, &set("routine", "InnoDB", routines, add), &normal).records("mismatch", "info");
     let add = r#"{ send = "CALL results({value})", ok = "expect 1 | nil" }"#;
-    let called = run_valid(port, &set("routine", "InnoDB", "", add), &[]);
+    let called = run_valid(port, &set("routine", "InnoDB", "", add), &normal);
     called.records("mismatch", "info").records("1146", "info");
     // A definite error, but the function has written to a table without transactions before.
     let function = r#""""CREATE FUNCTION half(x BIGINT) RETURNS BIGINT DETERMINISTIC BEGIN
         INSERT INTO kept VALUES (x); IF x % 2 = 0 THEN DELETE FROM missing; END IF; RETURN 1; END""""#;
     let add = r#"{ send = "SELECT half({value})", ok = "nil" }"#;
-    run_valid(port, &set("kept", "MyISAM", function, add), &[]).records("1146", "info");
+    run_valid(port, &set("kept", "MyISAM", function, add), &normal).records("1146", "info");
 }
 
 fn transactions_are_serializable(port: u16) {

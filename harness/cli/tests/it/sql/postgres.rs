@@ -39,6 +39,8 @@ fn set(send: &str) -> String {
 }
 
 const CALL: &str = r#""CALL put({value}, NULL)""#;
+/// Half of the calls miss their `expect`. If they may have committed, only the test can call that a refusal.
+const NORMAL_MISMATCH: &str = r#"expect.refusals=["mismatch"]"#;
 
 #[test]
 fn a_mismatch_is_a_failure_only_if_nothing_was_committed() {
@@ -54,17 +56,18 @@ fn a_mismatch_is_a_failure_only_if_nothing_was_committed() {
         (r#""INSERT INTO item SELECT {value} WHERE {value}::bigint % 2 = 1 RETURNING 1""#, "fail"),
         (r#"["SELECT add({value})"]"#, "fail"),
     ] {
-        run_valid(server.port, &set(send), &[]).records("mismatch", outcome);
+        let settings: &[_] = if outcome == "info" { &[NORMAL_MISMATCH] } else { &[] };
+        run_valid(server.port, &set(send), settings).records("mismatch", outcome);
     }
     let claimed = [r#"client.fail=["mismatch"]"#];
     let test = set(r#""SELECT add_odd({value})""#);
     run_valid(server.port, &test, &claimed).records("mismatch", "fail");
-    let checks = [r#"check=[
+    let checks = r#"check=[
         { sql = "SELECT v FROM item WHERE v % 2 = 7" },
         { sql = "SELECT sum(v), NULL, true FROM (VALUES (1::bigint), (2)) AS t (v)", want = "3||true" },
         { name = "rows", sql = "SELECT 'a', 1" },
-        { name = "typo", sql = "SELECT * FROM nothing" }]"#];
-    let said = run(server.port, &set(CALL), &checks).ran;
+        { name = "typo", sql = "SELECT * FROM nothing" }]"#;
+    let said = run(server.port, &set(CALL), &[checks, NORMAL_MISMATCH]).ran;
     said.exits(1).says("`rows` is violated on n1: it returned the row `a|1`");
     said.says("`typo` could not run: the query failed on n1: 42P01");
     assert!(!said.out.contains("`check "), "{}", said.out);
@@ -127,7 +130,7 @@ END
     run_valid(pool.port, &warned, &[&all[..], &["client.database=muted"]].concat());
 
     // A procedure can commit only if it needs no transaction for its settings.
-    run_valid(pool.port, &set(CALL), &[]).records("mismatch", "info");
+    run_valid(pool.port, &set(CALL), &[NORMAL_MISMATCH]).records("mismatch", "info");
     run(pool.port, &set(CALL), &[serializable]).records("behind a pool, set", "fail");
     let unread = set(r#""INSERT INTO item VALUES ({value}) RETURNING point(1, 2)""#);
     run(pool.port, &unread, &[]).records("cast it to bigint", "info");

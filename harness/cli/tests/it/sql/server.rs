@@ -103,7 +103,7 @@ pub(super) fn run(port: u16, test: &str, settings: &[&str]) -> Run {
 #[track_caller]
 pub(super) fn run_valid(port: u16, test: &str, settings: &[&str]) -> Run {
     retry(3, |attempt| match run_counted(port, test, settings, 8 * attempt * attempt) {
-        run if run.ran.code == Some(2) => Err(run.ran.describe()),
+        run if run.ran.has_tested_too_little() => Err(run.ran.describe()),
         run => {
             run.ran.exits(0);
             Ok(run)

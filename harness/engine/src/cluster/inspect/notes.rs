@@ -19,7 +19,12 @@ pub(super) fn recorded(
     use danso_import::jsonl::{Tail, read};
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("history.jsonl");
-    let recorder = crate::record::recorder::Recorder::create(&path, Default::default()).unwrap();
+    let recorder = crate::record::recorder::Recorder::create(
+        &path,
+        danso_liveness::Monitor::new(Default::default()),
+        Default::default(),
+    )
+    .unwrap();
     work(recorder.clone());
     recorder.finish().unwrap();
     read(&std::fs::read(&path).unwrap(), Tail::Strict).unwrap().history

@@ -3,14 +3,14 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use danso_record::notes::recovery::ErrorClass;
+use danso_vocab::error_code::ErrorClass;
 use danso_vocab::error_code::ErrorCode;
 use danso_vocab::{Call, NodeId, Outcome};
 use tokio::time::Instant;
 
 use super::{Calls, Pace, Worker, sleep_until_due};
 
-/// After the deadline, a worker gives up when this many calls in a row have met an outage.
+/// After the deadline, a worker gives up when this many calls in a row have failed.
 pub(super) const MAX_LATE_OUTAGES: u32 = 3;
 
 /// Whether the system has answered, even if danso has no result.
@@ -35,7 +35,7 @@ impl Worker {
         // deadline, a write with new values.
         let mut unanswered = BTreeMap::new();
         while let Some(call) = self.next_call(&mut calls, &mut None, &mut pace).await {
-            let is_late = Instant::now() >= deadline;
+            let is_late = Instant::now() >= deadline || self.is_overdue(&call);
             let (outcome, class) =
                 if self.context.may_have_broken_clients() && self.tested_nodes.insert(self.node) {
                     self.invoke_or_reopen(&call, &mut calls, &mut pace, deadline).await
@@ -44,7 +44,11 @@ impl Worker {
                 };
             self.context.observe(&mut calls, &call, &outcome);
             late_outages =
-                if is_late && class == Some(ErrorClass::Outage) { late_outages + 1 } else { 0 };
+                if is_late && (class == Some(ErrorClass::Outage) || self.is_overdue(&call)) {
+                    late_outages + 1
+                } else {
+                    0
+                };
             if late_outages >= MAX_LATE_OUTAGES {
                 return self;
             }
@@ -54,10 +58,8 @@ impl Worker {
                 unanswered.remove(&kind);
             } else {
                 let since = *unanswered.entry(kind).or_insert_with(Instant::now);
-                // Errors that are not outages are repeated until the round itself has had that time.
-                let length = self.context.cluster.rules.deadline;
-                let end = if is_late { since + length } else { deadline };
-                if let Some(due) = self.context.thinned_retry(since, end) {
+                if let Some(due) = self.context.thinned_retry(since, deadline).filter(|_| !is_late)
+                {
                     sleep_until_due(&mut pace.over, due).await;
                 }
             }
@@ -77,12 +79,18 @@ impl Worker {
         {
             self.node = node;
             let (outcome, class) = self.invoke(&call, &mut calls, &pace).await;
-            if self.is_worth_repeating(&call, &outcome, class) {
+            if self.is_worth_repeating(&call, &outcome, class) && !self.is_overdue(&call) {
                 failed.push_back((node, call));
                 sleep_until_due(&mut pace.over, self.context.next_retry(since, deadline)).await;
             }
         }
         self
+    }
+
+    /// Whether this kind of call has missed its deadline at its node, and still fails there.
+    fn is_overdue(&mut self, call: &Call) -> bool {
+        let node = self.recorded_node(call);
+        self.context.recorder.ask(|monitor| monitor.is_overdue(&call.f, node))
     }
 
     /// Whether it made all closing operations of its last round.
@@ -107,7 +115,7 @@ impl Worker {
     pub(super) fn may_be_served(&mut self, call: &Call) -> bool {
         let node = self.fixed_node(call);
         let cluster = &self.context.cluster;
-        self.tallies.iter().any(|((_, at), tally)| *at == node && tally.in_load > 0)
+        self.served_by.contains(&node)
             && !cluster.is_broken()
             && node.is_none_or(|node| !cluster.has_crashed(node))
     }

@@ -2,13 +2,13 @@
 //! still read the data.
 //!
 //! The old client has until the deadline. If a new one then succeeds, a note records that the old one
-//! did not recover. If the new one fails too, the recovery phase judges the system as usual.
+//! did not recover. If the new one fails too, the obligations of the system apply as usual.
 
 use std::sync::atomic::Ordering;
 
-use danso_record::notes::recovery::ErrorClass;
 use danso_record::notes::{Recorded, ReopenedClient};
 use danso_vocab::driver::Performed;
+use danso_vocab::error_code::ErrorClass;
 use danso_vocab::{Call, Event, Outcome, Process};
 use tokio::time::Instant;
 

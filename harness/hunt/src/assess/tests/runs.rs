@@ -106,7 +106,7 @@ pub(super) fn crash(last_line: &str) -> Anomaly {
 }
 
 pub(super) fn doubt(rule: &'static str, cause: Cause) -> Doubt {
-    Doubt { rule: rule.into(), cause, reason: format!("a doubt of the rule {rule}") }
+    Doubt::new(rule, cause, format!("a doubt of the rule {rule}"))
 }
 
 /// The test of the known bug at this position, which expects `anomaly` from `plan`.

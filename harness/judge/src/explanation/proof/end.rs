@@ -1,10 +1,9 @@
 //! The last step of an anomaly that no single operation shows: a check that fails, or a hang.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 use danso_record::anomaly::{CHECK_VIOLATED, NO_RECOVERY};
 use danso_record::explanation::{ExplanationStep, StepKind};
-use danso_record::notes::recovery::Recovery;
 use danso_record::planned::check_name;
 use danso_record::{Anomaly, Record, inert};
 use danso_vocab::{Op, Time};
@@ -58,10 +57,11 @@ fn onset(record: &Record<'_>, anomaly: &Anomaly) -> Option<Onset> {
 
 /// The nodes at which operations like this one still failed at the deadline.
 fn failing_nodes(record: &Record<'_>, anomaly: &Anomaly, failed: Op<'_>) -> Vec<String> {
-    let recovery = Recovery::from_history(record.history).unwrap_or_default();
-    let failing = recovery.all().filter(|((f, _), key, attempts)| {
-        f == failed.f() && *key == anomaly.key.as_ref() && attempts.has_only_errors()
-    });
-    let nodes: BTreeSet<_> = failing.filter_map(|((_, node), ..)| *node).collect();
-    nodes.into_iter().map(|node| record.names().name(node)).collect()
+    let is_alike = |op: &Op<'_>| {
+        op.f() == failed.f() && (anomaly.key.is_none() || op.key_id() == failed.key_id())
+    };
+    let later = record.history.ops().skip(failed.row()).filter(is_alike);
+    let last: BTreeMap<_, _> = later.filter_map(|op| Some((op.node()?, op))).collect();
+    let failing = last.into_iter().filter(|(_, op)| !op.is_ok());
+    failing.map(|(node, _)| record.names().name(node)).collect()
 }

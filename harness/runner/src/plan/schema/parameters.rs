@@ -92,8 +92,8 @@ fn bundled_target(generator: &mut SchemaGenerator, target: &TargetSpec) -> Json 
 fn workload_properties(workload: &Workload) -> Map<String, Json> {
     let mut keys = properties(workload.params);
     // Only the workloads of programs use the default of a bound.
-    if let Some((bound, _)) = danso_workloads::late::bound(workload.name)
-        && let Some(Json::Object(key)) = keys.get_mut(bound)
+    if let Some(bound) = danso_workloads::end_of_run(workload.name, &Default::default()).bound
+        && let Some(Json::Object(key)) = keys.get_mut(bound.name)
     {
         key.remove("default");
     }

@@ -299,7 +299,7 @@ pub(super) struct ExpectTable {
     #[schemars(example = &"2m")]
     pub(super) deadline: Option<TimeSpan>,
     /// Texts in the errors with which the working system declines an operation. With this list, even
-    /// an empty one, any other error can show `no-recovery`.
+    /// an empty one, every error except a refusal can show `no-recovery`.
     #[schemars(example = json!(["SoldOut", "http-402"]))]
     pub(super) refusals: Option<OneOrMore>,
     /// Regular expressions. A line in the output or the log files of a node that matches one is the

@@ -6,6 +6,7 @@ use rustc_hash::FxHashMap;
 use serde::Serialize;
 
 use crate::codec::{FORMAT, json::AsJson};
+use crate::error_code::ErrorClass;
 use crate::{Call, Event, Marks, Name, NodeId, Note, Outcome, Process, Time, Value};
 
 /// Appends events to a sink. Stores the open calls, since a completion repeats them. Does not
@@ -31,6 +32,8 @@ struct Line<'a> {
     value: AsJson<'a>,
     #[serde(skip_serializing_if = "Option::is_none")]
     error: Option<&'a str>,
+    #[serde(rename = "error-class", skip_serializing_if = "Option::is_none")]
+    error_class: Option<&'static str>,
     #[serde(skip_serializing_if = "Option::is_none")]
     node: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -72,7 +75,8 @@ impl<W: Write> Writer<W> {
         self.put(time, event, None, Marks::NONE, None)
     }
 
-    /// Like [`Writer::write`]; a completion also names the node that answered, if there is one.
+    /// Like [`Writer::write`]; a completion also has the node that answered and the class of its error, if
+    /// there are any.
     ///
     /// # Errors
     /// As [`Writer::write`].
@@ -81,8 +85,9 @@ impl<W: Write> Writer<W> {
         time: Time,
         event: &Event,
         answered_by: Option<NodeId>,
+        class: Option<ErrorClass>,
     ) -> io::Result<u32> {
-        self.put(time, event, None, Marks::NONE, answered_by)
+        self.put(time, event, None, class.map(Marks::of_error).unwrap_or_default(), answered_by)
     }
 
     /// Appends an event that adds flags to its operation; returns its index.
@@ -124,6 +129,7 @@ impl<W: Write> Writer<W> {
             key: None,
             value: AsJson(NIL),
             error: None,
+            error_class: None,
             node: None,
             fault: None,
             nodes: Vec::new(),
@@ -147,6 +153,7 @@ impl<W: Write> Writer<W> {
                 line.process = EventSource::Client(process.0);
                 line.f = &closed.0;
                 line.node = answered_by.map(|n| n.to_string());
+                line.error_class = marks.error_class().map(ErrorClass::word);
                 line.key = closed.1.as_ref().map(AsJson);
                 match outcome {
                     Outcome::Ok(value) => (line.r#type, line.value) = ("ok", AsJson(value)),

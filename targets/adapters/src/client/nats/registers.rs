@@ -8,6 +8,7 @@ use std::io;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use danso_engine::target::refusal;
 use danso_vocab::codec::json;
 use danso_vocab::{Call, Outcome, Value};
 use schemars::JsonSchema;
@@ -116,7 +117,7 @@ async fn publish(
         return Ok(Outcome::Fail(NO_RESPONDERS.into()));
     }
     Ok(match jetstream_error(&response)? {
-        Some(error) if WRONG_REVISION.contains(&error.number) => Outcome::Fail(OVERTAKEN.into()),
+        Some(error) if WRONG_REVISION.contains(&error.number) => refusal::refused(OVERTAKEN),
         Some(error) => Outcome::Info(error.to_string().into()),
         None => Outcome::Ok(Value::Nil),
     })

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use danso_engine::target::refusal;
 use danso_vocab::{Call, Outcome, Process, Value};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -267,12 +268,14 @@ impl Command {
     ) -> Result<Value, Outcome> {
         if self.exec && reply == Reply::Nil {
             // A watched key has changed: the transaction had no effect.
-            return Err(Outcome::Fail("transaction-aborted".into()));
+            return Err(refusal::refused("transaction-aborted"));
         }
         if let Reply::Error(error) = reply {
             let refused = !self.script && DEFINITE_ERRORS.contains(&code(&error));
-            let failed = refused || self.fail.iter().any(|word| error.starts_with(word));
-            return Err(if failed {
+            let is_declared = self.fail.iter().any(|word| error.starts_with(word));
+            return Err(if is_declared && !refused {
+                refusal::refused(code(&error).to_owned())
+            } else if refused {
                 Outcome::Fail(code(&error).to_owned().into())
             } else {
                 Outcome::Info(error.into())

@@ -121,7 +121,19 @@ pub(in crate::client) enum SqlError {
 /// for rejecting a client has the important part at the end.
 const MAX_MESSAGE_LENGTH: usize = 160;
 
+/// The SQLSTATEs of a serialization failure, a deadlock, a held lock, and violated constraints. MySQL's
+/// numbers for the same follow.
+const CONFLICTS: [&str; 17] = [
+    "40001", "40P01", "55P03", "23503", "23505", "23514", "23P01", "1020", "1213", "1205", "3572",
+    "1062", "1451", "1452", "3819", "4025", "3101",
+];
+
 impl SqlError {
+    /// Whether another transaction, or the data that it has left, has made the server decline the request.
+    pub(in crate::client) fn is_conflict(&self) -> bool {
+        matches!(self, SqlError::Refused { code, .. } if CONFLICTS.contains(&code.as_str()))
+    }
+
     /// The error in one word or two, for the history.
     pub(in crate::client) fn reason(&self) -> String {
         match self {

@@ -19,6 +19,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use danso_engine::target::refusal;
 use danso_engine::target::{Client, Destination, Fut};
 use danso_vocab::error_code::ErrorCode;
 use danso_vocab::{Call, Outcome, Value};
@@ -156,6 +157,13 @@ impl<D: Database> Worker<D> {
         matches!(error, SqlError::Refused { code, .. } if self.shared.fail.contains(code))
     }
 
+    /// Tells the engine if the server works, and has only declined the request.
+    fn report_refusal(&self, error: &SqlError) {
+        if error.is_conflict() || self.claimed(error) {
+            refusal::declare();
+        }
+    }
+
     /// Whether this proves that the request to commit had no effect.
     fn definite(&self, partial: bool, error: &SqlError) -> bool {
         let no_effect = matches!(error, SqlError::Refused { no_effect: true, .. });
@@ -184,6 +192,7 @@ impl<D: Database> Worker<D> {
                 (None, read) => (read.map_or_else(ReadError::outcome, Outcome::Ok), Some(session)),
             },
             Err(error) if self.definite(op.partial, &error) => {
+                self.report_refusal(&error);
                 fail(error.reason(), self.reusable(session, &error))
             }
             Err(error) => info(error.reason(), None),
@@ -270,6 +279,7 @@ impl<D: Database> Worker<D> {
         partial: bool,
         error: &SqlError,
     ) -> End<D::Session> {
+        self.report_refusal(error);
         let (why, partial) = (error.reason(), partial && !self.claimed(error));
         if let SqlError::Broken(_) = error {
             let nothing_left = D::Session::ATOMIC && !partial;

@@ -9,6 +9,7 @@ use std::io;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
+use danso_engine::target::refusal;
 use danso_vocab::{Call, Outcome, Value};
 
 use super::super::socket;
@@ -44,7 +45,7 @@ impl Connection {
             Ok(None) if call.f == "renew" => {
                 return Ok(with_result(own.barrier(path, ReadMode::Write).await?, false));
             }
-            Ok(None) => return Ok(Outcome::Fail("expired".into())),
+            Ok(None) => return Ok(refusal::refused("expired")),
             // The leader may have restarted the timeout.
             Err(Outcome::Fail(why)) if call.f == "renew" => return Ok(Outcome::Info(why)),
             Err(outcome) => return Ok(outcome),
@@ -81,7 +82,7 @@ impl Session {
                 error => return Ok(refused(error)),
             }
         }
-        Ok(Outcome::Fail("contended".into()))
+        Ok(refusal::refused("contended"))
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::io;
 
+use danso_engine::target::refusal;
 use danso_vocab::{Outcome, Value};
 
 use super::ReadMode;
@@ -56,7 +57,7 @@ impl Session {
             }
         }
         // Every attempt was rejected.
-        Ok(Outcome::Fail("contended".into()))
+        Ok(refusal::refused("contended"))
     }
 
     /// `deletes`: whether other clients may delete the znode.

@@ -1,18 +1,16 @@
 //! A client that did not recover from a fault at its connection, although the system serves a new one.
 
-use danso_record::anomaly::NO_RECOVERY;
 use danso_record::notes::{DamagedNote, Recorded, ReopenedClient};
 use danso_record::{Anomaly, Evidence};
 use danso_vocab::plan::Rules;
 use danso_vocab::{Op, Time};
 
-use super::Failure;
-use super::errors::MAY_BE_REFUSAL;
+use super::{Accusation, Reservation, anomaly};
 use crate::case::Case;
 use crate::errors::quoted;
 
 /// That of the first such client, preferably one whose error is an outage.
-pub(super) fn failure(case: Case<'_>, rules: Rules) -> Result<Option<Failure>, DamagedNote> {
+pub(super) fn accusation(case: Case<'_>, rules: Rules) -> Result<Option<Accusation>, DamagedNote> {
     let all = ReopenedClient::all(case.history)?;
     let Some((.., client)) = all.into_iter().min_by_key(|(.., client)| !client.is_outage) else {
         return Ok(None);
@@ -30,8 +28,8 @@ pub(super) fn failure(case: Case<'_>, rules: Rules) -> Result<Option<Failure>, D
         Time(client.answered_ns)
     ));
     let ops = Vec::from_iter(failed.map(Op::id));
-    Ok(Some(Failure {
-        anomaly: Anomaly { ops, ..Anomaly::new(NO_RECOVERY, because).with(legend) },
-        doubt: (!client.is_outage).then_some(MAY_BE_REFUSAL),
+    Ok(Some(Accusation {
+        anomaly: Anomaly { ops, ..anomaly(because).with(legend) },
+        reservation: (!client.is_outage).then_some(Reservation::MayBeRefusal),
     }))
 }
