@@ -38,13 +38,13 @@ fn passes(dir: &Path, client: &str, cases: &[Case]) {
     });
 }
 
-/// Later attempts have more time before and after the kill. On a busy machine, a client that has just
-/// started may need seconds for its first request, and the service as long to restart.
+/// Later attempts have a longer load. On a busy machine, a client that has just started may need seconds
+/// for its first request, and the kill waits only so long for operations.
 fn settings(case: &str, attempt: u64) -> [(&'static str, String); 3] {
     [
         ("target.env.CASE", case.to_owned()),
-        ("load.time", format!("{}s", 4 * attempt * attempt)),
-        ("fault.0.args.at", format!("{}ms", 2_500 * attempt * attempt)),
+        ("load.time", format!("{}s", 5 * attempt * attempt)),
+        ("fault.0.args.at", format!("{}ms", 1_500 * attempt * attempt)),
     ]
 }
 
@@ -115,7 +115,7 @@ fn typescript_shared() {
 fn java_shared() {
     let Some(dir) = new_app("java") else { return };
     build_java(dir.path());
-    let command = "['java', '@{dir}/target/danso.args', 'seats.Client']";
+    let command = "['java', '-XX:TieredStopAtLevel=1', '@{dir}/target/danso.args', 'seats.Client']";
     passes(dir.path(), &format!("kind = 'command'\ncommand = {command}\nshared = true"), &CASES);
 }
 

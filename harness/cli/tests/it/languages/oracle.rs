@@ -6,7 +6,7 @@ use danso_vocab::Rng;
 use serde_json::{Value, json};
 
 use super::{build_java, fixture, new_app};
-use crate::harness::{has_programs, project, shell};
+use crate::harness::{has_programs, nightly, project, shell};
 use crate::models::check_with;
 
 /// The server's ids are below this.
@@ -103,8 +103,9 @@ fn models_in_four_languages_agree_with_brute_force() {
     check_with(&typescript, &["mutate", "left -> 2"], &[]).exits(2).says("is not JSON");
     check_with(&typescript, &["left -> 9007199254740993"], &[]).exits(2).says("too large");
 
-    let (first, cases) =
-        (danso_testing::random::seed(1), danso_testing::random::cases(200).clamp(20, 2_000));
+    // Each case starts a JVM and three other runtimes.
+    let cases = danso_testing::random::cases(if nightly() { 200 } else { 60 }).clamp(20, 2_000);
+    let first = danso_testing::random::seed(1);
     let (mut models, mut valid) = ([fixture("pool.py"), go, typescript, java].map(|it| (it, 0)), 0);
     for seed in first..first + cases {
         let ops = history(&mut Rng::new(seed), seed % 2 == 0);
