@@ -70,6 +70,7 @@ impl Ran {
 
     /// Runs a command in `dir`.
     fn of(command: &mut Command, dir: &Path) -> Ran {
+        #[allow(clippy::disallowed_methods, reason = "it is compared with the times of files")]
         let began = SystemTime::now();
         let ran = Ran::new(&command.current_dir(dir).output().unwrap());
         Ran { has_serious_doubt: ran.code == Some(2) && has_serious_doubt(dir, began), ..ran }
