@@ -2,8 +2,8 @@
 """A small replicated key-value store, written without any knowledge of danso.
 
 kv.py ADDRESS PEER,PEER [PRIMARY]: by default, the lowest address is the primary. The others forward requests to it;
-with READS=local in the environment they answer reads from their own copy. Some requests fail with
-500, some time out, and data is kept only in memory.
+with READS=local in the environment they answer reads from their own copy. A few requests time
+out, and data is kept only in memory.
 """
 import http.client
 import os
@@ -42,9 +42,7 @@ class Handler(BaseHTTPRequestHandler):
     def respond(self, mine, body=None):
         if random.random() < 0.003:
             time.sleep(5)
-        if random.random() < 0.01:
-            self.answer(500, b"out of luck")
-        elif mine:
+        if mine:
             self.answer(*self.apply(body))
         else:
             self.answer(*send(PRIMARY, self.command, self.path, body))
