@@ -24,7 +24,7 @@ pages! {
     calls: Nightly,
     certificates: Always,
     checks: Always,
-    ci: Always,
+    ci: Nightly,
     client_classes: Nightly,
     clients: Nightly,
     consistency: Always,
@@ -109,6 +109,7 @@ fn core_commands(target: &str) -> (String, String) {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn the_readme_shows_each_core_target_pass_and_fail() {
     let _turn = turn();
     let dir = tempfile::tempdir().unwrap();

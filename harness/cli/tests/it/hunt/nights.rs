@@ -54,6 +54,7 @@ fn found(dir: &Path) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn five_nights_have_the_right_exit_codes() {
     let (_turn, Some(dir)) = (turn(), shop()) else { return };
     let dir = dir.path();
