@@ -1,4 +1,5 @@
-//! Workload `bank`: transfer money between accounts and read all of them: the total never changes.
+//! Workload `bank`: transfer money between accounts and read all of them: the total never changes,
+//! and the final balances follow from the transfers.
 //!
 //! **Accounts** are named `0`, `1`, … A bank begins with `total` divided evenly; the remainder goes
 //! to the first accounts, one each ([`opening`]). Targets create these balances themselves.
@@ -13,14 +14,14 @@ use danso_vocab::{
 };
 
 use crate::closing::FinalRead;
-use crate::end_of_run::EndOfRun;
+use crate::end_of_run::{EndOfRun, Repetition};
 use crate::generators::weighted;
 use crate::mix;
 
 /// The workload.
 pub const WORKLOAD: Workload = Workload {
     name: "bank",
-    about: "money created or lost by transfers that took effect in part: the total must not change",
+    about: "transfers that were lost, or took effect in part: the total must not change",
     ops: OPS,
     params: PARAMS,
     generator: |params, info| Ok(Box::new(BankGenerator::new(params, info)?)),
@@ -33,7 +34,8 @@ pub const WORKLOAD: Workload = Workload {
 };
 
 pub(crate) fn end_of_run(_: &Params) -> EndOfRun {
-    EndOfRun::default()
+    // A snapshot may lag.
+    EndOfRun { repetition: Some(Repetition::OF_JOBS), ..EndOfRun::default() }
 }
 
 const OPS: &[OpSpec] = &[

@@ -138,7 +138,7 @@ mod tests {
     #[test]
     fn only_promises_about_the_end_get_more_rounds() {
         let all: Vec<_> = WORKLOADS.iter().map(|w| w.name).filter(|w| waits(w, &[])).collect();
-        let expected = "set queue batch shop crdt-counter crdt-set broadcast g-set kafka";
+        let expected = "set bank queue batch shop crdt-counter crdt-set broadcast g-set kafka";
         assert_eq!(all.join(" "), expected);
         assert!(waits("set", &[("judge", "all")]) && !waits("set", &[("judge", "linearizable")]));
         for name in ["register", "append", "counter", "set", "g-set"] {

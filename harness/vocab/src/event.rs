@@ -130,6 +130,8 @@ pub mod note {
     pub const OPENING: &str = "opening";
     /// In it: the sum of a bank's accounts.
     pub const TOTAL: &str = "total before the load";
+    /// In it: the balance of each account.
+    pub const BALANCES: &str = "balances before the load";
     /// The first line of a stored history.
     pub const HISTORY: &str = "history";
 }

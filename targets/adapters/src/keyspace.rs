@@ -103,7 +103,10 @@ impl Keyspace {
             }
             Some(Value::Map(accounts)) => {
                 let total = accounts.values().map(Value::int).sum::<Option<i64>>();
-                total.into_iter().for_each(|total| fact(note::TOTAL, total));
+                if let Some(total) = total {
+                    fact(note::TOTAL, total);
+                    facts.insert(note::BALANCES.to_owned(), Value::Map(accounts.clone()));
+                }
             }
             _ => {}
         }
@@ -370,7 +373,7 @@ mod tests {
         assert_eq!(counter.received(&Call::new("read", ()), 60.into()), 3.into());
         let accounts = Value::from_entries([("0", 30.into()), ("1", 45.into())]);
         let (bank, facts) = mapping(None, std::slice::from_ref(&accounts));
-        assert_eq!(facts, BTreeMap::from([(note::TOTAL.to_owned(), 75.into())]));
+        assert_eq!((&facts[note::TOTAL], &facts[note::BALANCES]), (&75.into(), &accounts));
         assert_eq!(bank.received(&Call::new("read", ()), accounts.clone()), accounts);
     }
 

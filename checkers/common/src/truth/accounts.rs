@@ -202,6 +202,24 @@ pub const BANKS: &[Claim] = &[
         },
     },
     Claim {
+        words: "{p}'s read{of} ({read}) shows {balance} on account {account}, which began with {initial} and should have {expected} after {rest}",
+        holds: |s| {
+            let shown = (s.text("account").to_owned(), Some(s.int("balance")));
+            let moved = |end: &str| -> i64 {
+                let own = s.ops().filter(|op| {
+                    op.f() == "transfer"
+                        && op.is_ok()
+                        && op.ret().is_some_and(|ret| ret.bool() != Some(false))
+                        && op.arg().get(end).is_some_and(|name| name.to_string() == shown.0)
+                });
+                own.filter_map(|op| op.arg().get("amount")?.int()).sum()
+            };
+            balances(&s.op("read")).contains(&shown)
+                && s.int("expected") == s.int("initial") + moved("to") - moved("from")
+                && s.int("expected") != s.int("balance")
+        },
+    },
+    Claim {
         words: "{p}'s read{of} ({read}) shows no balance of account {accounts}",
         holds: |s| s.text("accounts").split(", ").all(|account| !has(&s.op("read"), account)),
     },

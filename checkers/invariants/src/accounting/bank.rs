@@ -2,13 +2,15 @@
 //!
 //! **Snapshots.** A `read` returns the balances of all accounts at one instant, as a map, or as a
 //! list whose indices are the accounts. Transfers only move money, so each snapshot must have all
-//! accounts and the initial total, and no balance below zero unless that is allowed. Which
-//! transfers a snapshot shows is not judged: that is what `lin-bank` decides.
+//! accounts and the initial total, and no balance below zero unless that is allowed. If the initial
+//! balances are known, the last snapshots must also follow from the transfers (`final_balances`).
+//! Which transfers an earlier one shows is not judged: that is what `lin-bank` decides.
 //!
 //! **The expected values** are given, or taken from the snapshots: the accounts and the total that
 //! most of them show. In the latter case, money that was lost before the first read is not
 //! detected.
 
+mod final_balances;
 #[cfg(test)]
 mod tests;
 
@@ -26,15 +28,16 @@ use danso_vocab::words::counted_as;
 use danso_vocab::{
     Anomaly, Checker, Evidence, Finding, History, Limits, Op, Status, UnknownCause, Value,
 };
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 /// `transfer {from, to, amount}` and `read -> {account: balance}`, as Jepsen's `bank`. Anomalies:
-/// `wrong-total`, `negative-balance`, `unexpected-account`, `missing-account`. O(operations ×
-/// accounts); of each read only the total is stored.
+/// `wrong-total`, `negative-balance`, `unexpected-account`, `missing-account`, `wrong-balance`.
+/// O(operations × accounts); of each read only the total is stored.
 #[derive(Clone, Debug, Default)]
 pub struct Bank {
     total: Option<i128>,
     accounts: Option<BTreeSet<String>>,
+    balances: Option<Value>,
     overdrawn: bool,
 }
 
@@ -48,7 +51,8 @@ impl Bank {
     pub fn starting(balances: &Value) -> Bank {
         let Some(map) = balances.map() else { return Bank::new() };
         let total = map.values().map(|balance| balance.int().map(i128::from)).sum();
-        Bank { total, accounts: Some(map.keys().cloned().collect()), overdrawn: false }
+        let accounts = Some(map.keys().cloned().collect());
+        Bank { total, accounts, balances: Some(balances.clone()), overdrawn: false }
     }
 
     /// Allows accounts to be overdrawn.
@@ -59,7 +63,9 @@ impl Bank {
 }
 
 const ANOMALIES: &[&str] =
-    &["wrong-total", "negative-balance", "unexpected-account", "missing-account"];
+    &["wrong-total", "negative-balance", "unexpected-account", "missing-account", "wrong-balance"];
+/// Those that one snapshot proves.
+const OF_SNAPSHOTS: &[&str] = ANOMALIES.split_at(4).0;
 
 /// How an operation fits a bank.
 fn fit(op: Op<'_>) -> Fit {
@@ -116,7 +122,7 @@ impl Checker for Bank {
     fn check(&self, history: &History, limits: &Limits) -> Finding {
         // Without a given total, the majority of the snapshots does not prove the total before an
         // unknown operation.
-        let before = if self.total.is_some() { ANOMALIES } else { &["negative-balance"] };
+        let before = if self.total.is_some() { OF_SNAPSHOTS } else { &["negative-balance"] };
         let known = KnownOps { names: &["transfer", "read"], certain: &[], before };
         known.check(history, fit, || self.account(history, limits))
     }
@@ -133,6 +139,9 @@ impl Bank {
             let snapshots = counted_as(builder.stat("snapshots"), "snapshot has", "snapshots have");
             let transfers = counted_as(builder.stat("transfers"), "transfer", "transfers");
             match self.total.is_some() {
+                true if builder.stat("final-reads") > 0 => format!(
+                    "{snapshots} the total of the initial balances, and the final balances follow from {transfers}"
+                ),
                 true => format!(
                     "{snapshots} the total of the initial balances after {transfers}"
                 ),
@@ -164,6 +173,11 @@ fn snapshot<'h>(read: Op<'h>) -> Option<Balances<'h>> {
     }
 }
 
+/// A transfer that returns `false` was refused because the balance was too low.
+fn has_moved(transfer: Op<'_>) -> bool {
+    transfer.is_ok() && transfer.ret().is_some_and(|ret| ret.bool() != Some(false))
+}
+
 fn total(balances: &Balances<'_>) -> i128 {
     balances.iter().filter_map(|(_, balance)| *balance).map(i128::from).sum()
 }
@@ -177,9 +191,7 @@ impl Bank {
     ) -> Result<(), CheckError> {
         let of = object.of_key();
         let transfers = object.ops().filter(|op| op.f() == "transfer");
-        // A transfer that returns `false` was refused because the balance was too low.
-        let moved = |ret: Cow<'_, Value>| ret.bool() != Some(false);
-        let done = transfers.filter(|op| op.ret().is_some_and(moved)).count();
+        let done = transfers.filter(|op| has_moved(*op)).count();
         builder.count("transfers", done as u64);
         if done == 0 {
             builder.undecided(|| {
@@ -192,16 +204,31 @@ impl Bank {
             });
             return Ok(());
         };
+        let mut faulty = FxHashSet::default();
         for (i, read) in object.ops().filter(|op| op.f() == "read" && op.is_ok()).enumerate() {
             poll_stop(i, limits)?;
             match snapshot(read) {
                 Some(balances) => {
                     builder.count("snapshots", 1);
-                    expected.judge(self, object, read, &balances, builder);
+                    if !expected.judge(self, object, read, &balances, builder) {
+                        faulty.insert(read.row());
+                    }
                 }
                 None if !known::is_blank(&read.arg()) => builder.count("partial-reads", 1),
                 None => {}
             }
+        }
+        let initial = match opening(object.history, note::TOTAL) {
+            Some(_) => opening(object.history, note::BALANCES),
+            None => self.balances.as_ref(),
+        };
+        match initial {
+            Some(initial) => final_balances::judge(object, initial, &faulty, builder),
+            None if self.balances.is_some() => builder.undecided(|| {
+                "the run did not record the balances before its load: repeat it with `danso replay`"
+                    .to_owned()
+            }),
+            None => {}
         }
         Ok(())
     }
@@ -241,7 +268,8 @@ impl Bank {
         };
         // A transfer may create an account that it names.
         let known = if self.accounts.is_some() { BTreeSet::new() } else { named };
-        let given = opening_total(object.history).or(self.total);
+        let recorded = opening(object.history, note::TOTAL).and_then(Value::int);
+        let given = recorded.map(i128::from).or(self.total);
         Some(Expected {
             total: given.unwrap_or(most_common),
             is_inferred: given.is_none(),
@@ -251,10 +279,10 @@ impl Bank {
     }
 }
 
-/// The total of the accounts before the load, if the bank existed before the run.
-fn opening_total(history: &History) -> Option<i128> {
+/// A fact about the accounts before the load, if the bank existed before the run.
+fn opening<'h>(history: &'h History, fact: &str) -> Option<&'h Value> {
     let (_, _, opening) = history.notes().find(|(_, _, note)| note.f == note::OPENING)?;
-    opening.value.get(note::TOTAL)?.int().map(i128::from)
+    opening.value.get(fact)
 }
 
 /// An account's name.
@@ -310,6 +338,7 @@ impl Expected {
         lines
     }
 
+    /// Returns whether the snapshot has no anomaly.
     fn judge(
         &self,
         bank: &Bank,
@@ -317,9 +346,11 @@ impl Expected {
         read: Op<'_>,
         balances: &Balances<'_>,
         builder: &mut FindingBuilder,
-    ) {
+    ) -> bool {
         let who = || object.describe(read);
+        let mut is_sound = true;
         let mut report = |name, problem: Problem<'_>, because: &dyn Fn() -> String| {
+            is_sound = false;
             builder.anomaly(name, || Anomaly {
                 evidence: self.marks(object, read, problem),
                 ..object.anomaly([read], because())
@@ -387,5 +418,6 @@ impl Expected {
                 format!("{} shows no balance of account {}", who(), missing.join(", "))
             });
         }
+        is_sound
     }
 }

@@ -396,9 +396,11 @@ fn store(run_dir: &RunDir, loaded: &Loaded, judgement: &Judgement) -> anyhow::Re
 
 /// The recorded state of a system that was not started for the run.
 fn opening(history: &History) -> Option<String> {
-    let words = Timeline::new(history).opening?.iter().map(|(name, value)| match value {
-        Value::Str(text) => format!("{name} {text}"),
-        value => format!("{name} {value}"),
+    let words = Timeline::new(history).opening?.iter().filter_map(|(name, value)| match value {
+        Value::Str(text) => Some(format!("{name} {text}")),
+        // The balances of a bank are too many.
+        Value::Map(_) => None,
+        value => Some(format!("{name} {value}")),
     });
     Some(words.collect::<Vec<_>>().join("; "))
 }

@@ -3,10 +3,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use danso_checkers_common::late::{MISSING, PERMANENT};
 use danso_checkers_common::testing::{self, Script, Shape};
 use danso_checkers_common::truth;
 use danso_testing::random::cases;
-use danso_vocab::{Call, Checker, Finding, History, Limits, Rng, Status, Value, Verdict};
+use danso_vocab::event::note;
+use danso_vocab::{
+    Call, Checker, Finding, History, HistoryBuilder, Limits, Note, Op, Outcome, Process, Rng,
+    Status, Time, Value, Verdict,
+};
 
 use super::Bank;
 
@@ -53,7 +58,47 @@ fn oracle(history: &History) -> BTreeSet<(String, u32)> {
             name("missing-account");
         }
     }
+    let transfers: Vec<_> = history.ops().filter(|op| op.f() == "transfer").collect();
+    let follows = |read: &Op<'_>| {
+        let ended = |op: &Op<'_>| if op.is_ok() { op.res_rank() } else { op.inv_rank() };
+        !transfers.is_empty() && transfers.iter().all(|op| ended(op) < read.inv_rank())
+    };
+    let late = || history.ops().filter(|op| op.f() == "read" && op.is_ok()).filter(follows);
+    let is_last = |read: &Op<'_>| {
+        late().all(|other| other.node() != read.node() || other.inv_rank() <= read.inv_rank())
+    };
+    for last in late().filter(is_last) {
+        if wrong.iter().any(|(_, read)| *read == last.id().0) {
+            continue;
+        }
+        let shown = last.ret().unwrap();
+        let is_possible = |account: i64| {
+            let balance = shown.get(&account.to_string()).unwrap().int().unwrap();
+            (0..1 << transfers.len()).any(|chosen| after(&transfers, chosen, account) == balance)
+        };
+        if !(0..3).all(is_possible) {
+            wrong.insert(("wrong-balance".to_owned(), last.id().0));
+        }
+    }
     wrong
+}
+
+/// The balance of an account if of the unknown transfers only the `chosen` ones took effect.
+fn after(transfers: &[Op<'_>], chosen: u32, account: i64) -> i64 {
+    let mut balance = 10;
+    for (position, op) in transfers.iter().enumerate() {
+        let took_effect = match op.status() {
+            Status::Ok => op.ret().as_deref() != Some(&Value::Bool(false)),
+            Status::Info => chosen >> position & 1 == 1,
+            Status::Fail => false,
+        };
+        let get = |name| op.arg().get(name).unwrap().int().unwrap();
+        if took_effect {
+            balance += get("amount") * i64::from(get("to") == account);
+            balance -= get("amount") * i64::from(get("from") == account);
+        }
+    }
+    balance
 }
 
 #[test]
@@ -85,15 +130,16 @@ fn anomalies_are_those_of_the_definition() {
                 let Value::Map(map) = value else { return false };
                 let account = rng.below(4).to_string();
                 let balance = rng.below(40) as i64 - 8;
-                match rng.below(3) {
+                match rng.below(4) {
                     0 => drop(map.remove(&account)),
                     1 => drop(map.insert(account, balance.into())),
-                    // Money is transferred, but too much of it.
-                    _ => {
+                    // Money moves without a transfer: a little, or too much.
+                    kind => {
+                        let amount = if kind == 2 { rng.between(1, 3) as i64 } else { 25 };
                         let n = |map: &BTreeMap<String, Value>, k: &str| map.get(k)?.int();
                         let (Some(a), Some(b)) = (n(map, "0"), n(map, "1")) else { return false };
-                        map.insert("0".into(), (a - 25).into());
-                        map.insert("1".into(), (b + 25).into());
+                        map.insert("0".into(), (a - amount).into());
+                        map.insert("1".into(), (b + amount).into());
                     }
                 }
                 true
@@ -125,7 +171,8 @@ fn anomalies_are_those_of_the_definition() {
         }
     }
     println!("{tally:?}");
-    assert!(tally.len() == 7 && tally.values().all(|count| *count > 20), "{tally:?}");
+    assert_eq!(tally.len(), 8, "{tally:?}");
+    danso_testing::assert_coverage!(tally.values().all(|count| *count > 100), "{tally:?}");
 }
 
 #[test]
@@ -166,6 +213,49 @@ fn overdrafts_may_be_allowed_and_lists_are_balances_too() {
     let bank = Bank::starting(&balances(&[10, 10]));
     assert_eq!(check(&bank, &history()).anomalies[0].name, "negative-balance");
     assert_eq!(check(&bank.overdrawn(), &history()).verdict, Verdict::Valid);
+}
+
+#[test]
+fn only_the_last_snapshot_must_show_the_transfers() {
+    let bank = Bank::starting(&balances(&[10, 10]));
+    let ending = |reads: &[[i64; 2]]| {
+        let mut script = Script::default();
+        script.op(0, 0, transfer(0, 1, 3), Status::Ok, ());
+        script.op(1, 0, transfer(0, 1, 4), Status::Info, ());
+        for shown in reads {
+            script.op(0, 0, read(), Status::Ok, balances(shown));
+        }
+        check(&bank, &script.history())
+    };
+    assert_eq!(ending(&[[10, 10], [7, 13]]).verdict, Verdict::Valid);
+    assert_eq!(ending(&[[3, 17]]).verdict, Verdict::Valid);
+    assert_eq!(ending(&[[5, 15]]).verdict, Verdict::Invalid, "no transfer takes effect in part");
+    let lost = ending(&[[7, 13], [10, 10]]);
+    assert_eq!(
+        lost.reason,
+        "p0's read (#6) shows 10 on account 0, which began with 10 and should have 7 after 1 \
+         acknowledged transfer; 1 transfer with an unknown outcome cannot explain that"
+    );
+    assert_eq!((lost.stats[MISSING], lost.stats.get(PERMANENT)), (2, None));
+}
+
+#[test]
+fn a_bank_that_existed_before_the_run_begins_with_its_recorded_balances() {
+    let verdict = |facts: &[(&'static str, Value)]| {
+        let facts = facts.iter().map(|(name, value)| ((*name).to_owned(), value.clone()));
+        let opening = Note::new(note::OPENING, Value::Map(facts.collect()));
+        let mut builder = HistoryBuilder::new();
+        builder.note(Time::ZERO, opening).unwrap();
+        for (call, result) in [(transfer(0, 1, 3), Value::Nil), (read(), balances(&[22, 8]))] {
+            builder.invoke(Time::ZERO, Process(0), None, &call.f, None, call.arg).unwrap();
+            builder.complete(Time::ZERO, Process(0), None, Outcome::Ok(result)).unwrap();
+        }
+        check(&Bank::starting(&balances(&[10, 10])), &builder.finish()).verdict
+    };
+    let total = (note::TOTAL, Value::Int(30));
+    assert_eq!(verdict(&[total.clone(), (note::BALANCES, balances(&[25, 5]))]), Verdict::Valid);
+    assert_eq!(verdict(&[total.clone(), (note::BALANCES, balances(&[22, 8]))]), Verdict::Invalid);
+    assert_eq!(verdict(&[total]), Verdict::Unknown);
 }
 
 #[test]

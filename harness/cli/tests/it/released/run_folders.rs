@@ -51,7 +51,7 @@ fn advises_replay(results: &Value) -> bool {
 /// Whether a run did not make one of today's checks that applies to it.
 fn lacks_evidence(release: &str, dir: &Path, name: &str, stored: &Value) -> bool {
     let had_fault = items(&stored["faults"]).any(|fault| !fault["start_ns"].is_null());
-    let has_rounds = ["crdt-set", "late", "replicas"].contains(&name);
+    let has_rounds = ["bank", "crdt-set", "late", "replicas"].contains(&name);
     let has_pairs_without_clock = name == "pairs" && is_before(release, "1d9f9a9b");
     let history = std::fs::read_to_string(dir.join(name).join("history.jsonl")).unwrap();
     let is_unclassified =
