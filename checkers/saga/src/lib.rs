@@ -21,7 +21,7 @@
 //! | `judge` | the verdict on each saga: it tries the readings of failed attempts with `rules.rs`, `order.rs` and `quantities.rs`. `items.rs` reduces a saga with items to sagas without |
 //! | `explain` | the rows of an anomaly and its figure. `saga.rs` of the reports places them beside the faults |
 //! | `review` | turns doubts about rows into `unknown` |
-//! | `run` | evidence: the history of a run. `unnamed.rs` handles ids that the server chooses |
+//! | `run` | evidence: the history of a run. `unnamed.rs` handles ids that the server chooses, and `true_times.rs` clock faults |
 //! | `exports` | evidence: rows of files (`files.rs`, with `window.rs`), and the spans and workflows that the runner converts in `check/load/effects/traces/` |
 //! | `journals` | evidence: the journals of the bundled saga; their format, and their checker |
 //! | `excerpt` | the stored format of a shrunk saga |

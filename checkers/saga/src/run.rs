@@ -10,6 +10,7 @@
 //! The last `effects` of each service counts. An effect is missing if that read began after the effect
 //! was due. The read before it shows which effects existed by then.
 
+mod true_times;
 mod unnamed;
 
 use std::borrow::Cow;
@@ -22,9 +23,10 @@ use danso_vocab::words::{counted, joined};
 use danso_vocab::{History, Op, OpId, Status, Time, Value};
 use rustc_hash::{FxHashMap, FxHashSet};
 
+use self::true_times::TrueTimes;
 use self::unnamed::UnnamedStarts;
 use crate::effects::clock::duration;
-use crate::effects::log::{Claim, Log, Place, SagaIdx};
+use crate::effects::log::{Claim, Effect, Log, Place, SagaIdx};
 use crate::journals::timestamps::has_clock_faults;
 use crate::judge::case::{Case, Coverage, Due, Gap, Proof};
 use crate::judge::verdict::Remarks;
@@ -111,24 +113,43 @@ impl<'h> Run<'h> {
             ));
         }
         run.log.settle(std::iter::empty());
-        let has_faults = has_clock_faults(history);
-        let is_exact = table.shared_clock && !has_faults;
-        if !is_exact && table.max_skew.is_none() && !run.log.clock.is_empty() {
-            let why = if has_faults {
-                "the run has clock faults"
-            } else {
-                "the nodes may have different clocks"
-            };
-            run.log.clock.distrust(|| format!("{why}; declare max-skew"));
-        }
-        run.log.clock.finish(table.max_skew.filter(|_| !is_exact).unwrap_or(Duration::ZERO));
-        run.log.measure_clock(table);
+        run.order_effects();
         review(table, &mut run.log, Origin::Run, &show, &mut run.remarks);
         unnamed.assign(table, &mut run.log, &mut run.remarks);
         for (saga, why) in repeated {
             run.log.unjudged.insert(saga, why.into());
         }
         Ok(run)
+    }
+
+    /// Decides what the timestamps of the effects prove.
+    fn order_effects(&mut self) {
+        let (table, log) = (self.table, &mut self.log);
+        let is_own =
+            |effect: &&Effect| !table.shared_data || log.sagas[effect.saga].start.is_some();
+        let true_times = TrueTimes::read(self.history).filter(|times| {
+            let mut shown = log.effects.iter().filter(is_own).filter_map(|effect| effect.time);
+            table.shared_clock && log.clock.has_calendar() && shown.all(|it| times.explains(it))
+        });
+        let has_faults = true_times.is_none() && has_clock_faults(self.history);
+        let is_exact = table.shared_clock && !has_faults;
+        if !is_exact && table.max_skew.is_none() && !log.clock.is_empty() {
+            let why = if has_faults {
+                "the run has clock faults"
+            } else {
+                "the nodes may have different clocks"
+            };
+            log.clock.distrust(|| format!("{why}; declare max-skew"));
+        }
+        log.clock.finish(table.max_skew.filter(|_| !is_exact).unwrap_or(Duration::ZERO));
+        log.measure_clock(table);
+        let Some(true_times) = true_times else { return };
+        let error = log.clock.error();
+        for time in log.effects.iter_mut().filter_map(|effect| effect.time.as_mut()) {
+            let possible = true_times.of(*time, error);
+            log.clock.is_ambiguous |= possible != *time;
+            *time = possible;
+        }
     }
 
     fn read_service(&mut self, name: Option<&str>) -> Result<(), String> {

@@ -1,6 +1,7 @@
 //! Hand-written runs and files, and random tables with random effects compared with an oracle.
 
 mod attempts;
+mod clock_faults;
 mod exports;
 mod files;
 mod items;

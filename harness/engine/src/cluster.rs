@@ -104,6 +104,8 @@ pub struct Cluster {
     pub disks: Disks,
     /// Their clocks, if this run needs them.
     pub clocks: Clocks,
+    /// The notes of the changes of those that have ended, until they are recorded.
+    pub(crate) clock_changes: Mutex<Vec<danso_vocab::Note>>,
     /// Their points, if this run records them.
     pub points: Points,
     /// Whether faults begin at calls between services.
@@ -184,6 +186,7 @@ impl Cluster {
             network,
             disks: Disks::default(),
             clocks: Clocks::default(),
+            clock_changes: Mutex::default(),
             points: Points::default(),
             holds_requests: false,
             lowered_limits: LoweredLimits::default(),

@@ -301,7 +301,11 @@ impl InjectionContext {
     async fn heal(&self, injection: &Injection, active: Active) {
         let nodes = active.nodes.clone();
         let begun = Instant::now();
-        match active.heal_with_evidence().await {
+        let healing = active.heal_with_evidence().await;
+        for change in std::mem::take(&mut *lock(&self.cluster.clock_changes)) {
+            self.recorder.record(&Event::Note(change));
+        }
+        match healing {
             Ok((effect, limited)) => {
                 self.record_damage(injection, &nodes, limited);
                 tracing::info!("{} healed: {}", injection.id, effect.words);

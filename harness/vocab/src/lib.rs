@@ -22,6 +22,7 @@ pub mod anomaly;
 pub mod call;
 pub mod certificate;
 pub mod checker;
+pub mod clock_change;
 pub mod codec;
 #[doc(hidden)]
 pub mod driver;

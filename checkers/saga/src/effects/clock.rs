@@ -31,6 +31,17 @@ impl Interval {
     pub(crate) fn hull(self, other: Interval) -> Interval {
         Interval { start: self.start.min(other.start), end: self.end.max(other.end) }
     }
+
+    /// The moments that both have.
+    pub(crate) fn intersection(self, other: Interval) -> Option<Interval> {
+        let (start, end) = (self.start.max(other.start), self.end.min(other.end));
+        (start <= end).then_some(Interval { start, end })
+    }
+
+    /// With this much more at each end.
+    pub(crate) fn widened(self, by: i128) -> Interval {
+        Interval { start: self.start - by, end: self.end + by }
+    }
 }
 
 /// What is known about the timestamps of one step.
@@ -61,6 +72,8 @@ pub(crate) struct Clock {
     has_counters: bool,
     has_fractions: bool,
     skew: i128,
+    /// Whether some stand for several true times, because of clock faults.
+    pub(crate) is_ambiguous: bool,
     /// Why they cannot be compared.
     defect: Option<String>,
 }
@@ -130,6 +143,11 @@ impl Clock {
     /// Whether the timestamps are numbers whose unit is not known.
     pub(crate) fn has_counters(&self) -> bool {
         self.has_counters
+    }
+
+    /// Whether they are dates of this century.
+    pub(crate) fn has_calendar(&self) -> bool {
+        self.has_calendar
     }
 
     pub(crate) fn may_count_days(&self) -> bool {
@@ -252,6 +270,7 @@ impl Clock {
                     length(self.skew)
                 )
             }
+            None if self.is_ambiguous => "clock faults make their timestamps ambiguous".to_owned(),
             None => "their timestamps are equal, too coarse or missing, or overlap".to_owned(),
         }
     }

@@ -7,7 +7,7 @@
 //! Clock faults suggest that, and so do timestamps that go back within a journal, or that
 //! contradict `after` and `done`.
 
-use danso_vocab::{History, Value};
+use danso_vocab::{History, Note, Value};
 use index_vec::IndexVec;
 
 use super::evidence::{EffectIdx, SagaEvidence};
@@ -61,10 +61,14 @@ impl Timestamps {
     }
 }
 
-/// Whether a note of the history is about a fault of clocks, in danso's words or in Jepsen's.
+/// Whether a note is about a fault of clocks, in danso's words or in Jepsen's.
+pub(crate) fn is_about_clocks(note: &Note) -> bool {
+    ["clock", "bump", "strobe", "skew"].iter().any(|word| note.f.contains(word))
+}
+
+/// Whether the history has such a note.
 pub(crate) fn has_clock_faults(history: &History) -> bool {
-    let words = ["clock", "bump", "strobe", "skew"];
-    history.notes().any(|(_, _, note)| words.iter().any(|word| note.f.contains(word)))
+    history.notes().any(|(_, _, note)| is_about_clocks(note))
 }
 
 fn ticks(

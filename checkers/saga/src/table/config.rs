@@ -54,7 +54,7 @@ pub(super) struct Saga {
     #[schemars(example = &"2m")]
     pub(super) recovery: Option<TimeSpan>,
     /// How far the clocks of the services may differ. Without it, timestamps order the effects of
-    /// a run only if all nodes are local and it has no clock faults.
+    /// a run only if all nodes are local.
     #[schemars(example = &"50ms")]
     pub(super) max_skew: Option<TimeSpan>,
     /// What the files of `danso check --saga` contain: every row of sagas that have ended, or the rows

@@ -54,6 +54,20 @@ fn a_wrong_order_is_found_and_its_healthy_twin_is_valid() {
 }
 
 #[test]
+fn a_clock_fault_neither_hides_a_wrong_order_nor_invents_one() {
+    let (dir, _turn) = (example(&[]), turn());
+    // Its cancellations seem to precede those of the hotel.
+    let behind = "fault=[{ kind = 'clock', args = { nodes = 'flight', mode = 'bump', by = '-20s', \
+                  at = '200ms', for = '1s' } }]";
+    let healthy = run(dir.path(), "trip.toml", &[NO_CARS, behind]);
+    if !healthy.lacks_fault() {
+        healthy.exits(0);
+        let wrong = run(dir.path(), "trip.toml", &[NO_CARS, behind, "target.env.BUG=wrong-order"]);
+        wrong.exits(1).says("wrong-compensation-order");
+    }
+}
+
+#[test]
 #[ignore = "nightly"]
 fn effects_come_from_a_command_and_outcome_is_optional() {
     let query = "import json, sqlite3, sys; db = sqlite3.connect(sys.argv[1]); \

@@ -1,12 +1,13 @@
 //! `clock`: changes the clocks of nodes. The host's clock is not changed.
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use danso_record::fault_kind;
 use danso_sandbox::clock::inside::ClockReadings;
 use danso_sandbox::clock::{Layer, Skew};
-use danso_sandbox::task;
+use danso_sandbox::task::{self, lock};
+use danso_vocab::clock_change::ClockChange;
 use danso_vocab::{NodeId, Rng, Schedule, Value};
 use futures_util::future::join_all;
 
@@ -74,6 +75,8 @@ const MODES: [&str; 7] = ["bump", "jump-back", "strobe", "drift", "freeze", "sle
 const MAX_READ_ATTEMPTS: u32 = 40;
 /// The pause before a process without the clock is read again.
 const EXEC_POLL_INTERVAL: Duration = Duration::from_millis(20);
+/// A change of rate takes effect up to 100 ms after its request, and coarse clocks lag behind it.
+const CHANGE_MARGIN_NS: i64 = 120_000_000;
 
 /// Whether a fault of this schedule has `monotonic = true`.
 pub(crate) fn changes_monotonic_clocks(schedule: &Schedule) -> bool {
@@ -144,6 +147,7 @@ async fn change(
     nodes: Vec<NodeId>,
     skew: Option<Skew>,
 ) -> Result<Active, String> {
+    let from = true_time();
     let mut layers: Vec<(NodeId, Layer)> = Vec::new();
     for node in &nodes {
         let applied = match skew {
@@ -156,6 +160,7 @@ async fn change(
                 for (node, layer) in layers {
                     cluster.clocks.lift(node, layer)?;
                 }
+                record_change(&cluster, &nodes, skew, from);
                 return Err(format!("{node}: {reason}"));
             }
         }
@@ -173,6 +178,7 @@ async fn change(
         for (node, layer) in &layers {
             cluster.clocks.lift(*node, *layer)?;
         }
+        record_change(&cluster, &nodes, skew, from);
         let healed = observe_all(&cluster, &nodes, None).await;
         let mut words = Vec::new();
         let mut observed = true;
@@ -186,6 +192,37 @@ async fn change(
         }
         Ok(Effect { observed, words: words.join("; ") })
     }))
+}
+
+/// The unchanged wall clock of the run, in nanoseconds since 1970.
+fn true_time() -> i64 {
+    #[allow(clippy::disallowed_methods, reason = "it is compared with the timestamps of nodes")]
+    let now = SystemTime::now();
+    now.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_nanos() as i64
+}
+
+/// Leaves the note of a change that has just ended for the schedule, which records it.
+fn record_change(cluster: &Cluster, nodes: &[NodeId], skew: Option<Skew>, from: i64) {
+    let change = bounds(skew, from - CHANGE_MARGIN_NS, true_time() + CHANGE_MARGIN_NS);
+    lock(&cluster.clock_changes).push(change.note().nodes(nodes.to_vec()));
+}
+
+/// How far a skew can have moved a wall clock between two true times.
+fn bounds(skew: Option<Skew>, from: i64, until: i64) -> ClockChange {
+    let lasted = i128::from(until - from);
+    let gained = match skew {
+        Some(Skew::Bump(by) | Skew::Strobe { by, .. }) => {
+            return ClockChange { from, until, least: by, most: by };
+        }
+        Some(Skew::Drift { ppm, .. }) => lasted * i128::from(ppm) / 1_000_000,
+        Some(Skew::Freeze { .. }) => -lasted,
+        Some(Skew::Slew { by, over }) => {
+            let over = over.as_nanos().max(1) as i128;
+            i128::from(by) * lasted.min(over) / over
+        }
+        None => 0,
+    } as i64;
+    ClockChange { from, until, least: gained.min(0), most: gained.max(0) }
 }
 
 /// The modes drawn by default: mostly errors that clocks have in practice.

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use danso_checkers::saga::SagaTable;
 use danso_record::anomaly::OPEN_SAGA;
-use danso_record::fault_kind;
 use danso_record::planned::CLOSING_TIMEOUT;
 use danso_vocab::plan::Promise;
 use danso_vocab::{Plan, Value};
@@ -21,13 +20,11 @@ pub const RUNNING_KINDS: [&str; 2] = ["external", "kubernetes"];
 const MAX_TIMEOUTS: u32 = 20;
 
 /// The parameters of a plan's workload. Those of a saga say whether all its services read one
-/// clock, and whether they have other data. That is derived here, because `hunt` and `shrink` change the faults of a plan.
+/// clock, apart from the faults in the history, and whether they have other data.
 pub fn params(plan: &Plan) -> BTreeMap<String, Value> {
     let mut params = plan.workload.params.clone();
     if plan.workload.name == NAME {
-        let mut faults = plan.schedule.injections.iter().map(|injection| &injection.fault);
-        let is_shared = LOCAL_KINDS.contains(&&*plan.target.name)
-            && faults.all(|f| f.kind != fault_kind::CLOCK);
+        let is_shared = LOCAL_KINDS.contains(&&*plan.target.name);
         params.insert(SHARED_CLOCK.to_owned(), is_shared.into());
         let deadline = format!("{}ms", plan.rules.deadline.as_millis());
         params.insert(DEADLINE.to_owned(), deadline.into());
