@@ -14,7 +14,7 @@ use crate::target::template::Values;
 /// Returns the warnings about placeholders.
 ///
 /// # Errors
-/// If a command cannot be filled in.
+/// If a command cannot be filled in, or a check has a misspelt placeholder.
 pub(super) fn review(
     cluster: &Cluster,
     schedule: &Schedule,
@@ -46,15 +46,14 @@ pub(super) fn review(
         Ok(target.commands.placeholder(name, node).unwrap_or_else(|| "0".to_owned()).into())
     };
     commands.iter().try_for_each(|command| review(command, &sample))?;
-    let mut mistakes = Vec::new();
     for check in checks {
         let CheckAction::Command(text, _) = &check.action else { continue };
-        match text.parse(target, &cluster.members) {
-            Ok((command, value)) => review(&command, &*value)?,
-            // Its result says so too, but the reason of an invalid run does not.
-            Err(why) => mistakes.push(format!("the check `{}` cannot run: {why}", check.name)),
+        let about = |why: &str| format!("the check `{}`: {why}", check.name);
+        let (command, value) = text.parse(target, &cluster.members).map_err(|why| about(&why))?;
+        if let Some(problem) = command.problems().iter().find(|problem| problem.is_near_miss) {
+            return Err(about(&problem.why));
         }
+        review(&command, &*value)?;
     }
-    warnings.extend(mistakes);
     Ok(warnings.iter().map(|text| warning::note(text)).collect())
 }

@@ -48,6 +48,8 @@ pub struct Problem {
     pub word: usize,
     /// Whether they are a mistake. Otherwise a program may expect them, and they are a warning.
     pub is_error: bool,
+    /// Whether they resemble a placeholder that exists.
+    pub is_near_miss: bool,
     /// What is wrong, and what to do.
     pub why: String,
 }
@@ -277,7 +279,7 @@ impl Problem {
         }
         let is_argument = at.layers.is_empty() && !at.has_own_braces;
         if is_argument || is_of_node(name) || secret::variable_name(name).is_some() {
-            return Some(Problem { word, is_error: true, why });
+            return Some(Problem { word, is_error: true, is_near_miss: false, why });
         }
         let is_quoted = at.is_quoted() || at.has_own_braces;
         let intended = match known(name) {
@@ -293,6 +295,7 @@ impl Problem {
         };
         let why =
             format!("{why} If the braces are for a program, write `{{{OPEN_BRACE}}}{inner}}}`");
-        Some(Problem { word, is_error: intended.is_some() && !is_quoted, why })
+        let is_near_miss = intended.is_some();
+        Some(Problem { word, is_error: is_near_miss && !is_quoted, is_near_miss, why })
     }
 }

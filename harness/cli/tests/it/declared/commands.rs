@@ -124,6 +124,9 @@ fn values_arrive_unchanged_and_background_programs_last_for_the_run() {
             awk '{print}' >said; touch done; }"#;
         let command = command.replace('\n', " ");
         let command = if is_node { command.replace("{env:PW}", "\"$PW\"") } else { command };
+        let is_check = *place == "check";
+        let command =
+            if is_check { command.replace("{date}", "{open-brace}date}") } else { command };
         let wait = if *place == "primary" { AWAIT } else { "" };
         let teardown = "target.teardown = 'flock -n lock true || touch lasted'";
         let test = Test::new(&format!("{wait}\n{teardown}\n{lines}"), &command);
@@ -132,7 +135,8 @@ fn values_arrive_unchanged_and_background_programs_last_for_the_run() {
         let expected = format!("{paths}{{date}}\n%{{http_code}}\n{SECRET}\n");
         assert_eq!(read(test.dir.join("said")), expected, "{place}");
         let run = latest(&test.dir);
-        assert!(warnings(&run).iter().any(|text| text.contains("no `{date}`")), "{place}");
+        let has_warned = warnings(&run).iter().any(|text| text.contains("no `{date}`"));
+        assert_eq!(has_warned, !is_check, "{place}");
         assert!(!any_file(test.parent.path(), &|path| path.ends_with("MARK")), "{place}");
         assert!(!any_file(&run, &|path| read(path).contains("nter2")), "{place}");
         // Those of a client program end with it.
@@ -163,11 +167,14 @@ fn a_misspelt_placeholder_is_reported() {
     let _turn = turn();
     for (place, lines) in PLACES {
         let code = match *place {
-            "check" => 2,
             "fault" | "fault's heal" => 0,
             _ => 254,
         };
         Test::new(lines, "! grep -q bad {dri}/f").run().exits(code).says("did you mean `{dir}`?");
+        if *place == "check" {
+            let quoted = Test::new(lines, "! grep -q bad \"{dri}/f\"").run();
+            quoted.exits(254).says("did you mean `{dir}`?").says("write `{open-brace}dri}`");
+        }
     }
 }
 

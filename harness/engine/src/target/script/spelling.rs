@@ -5,8 +5,8 @@
 //! error. In a list of arguments every unknown name is an error, except in the script of a shell
 //! and in the arguments of `awk`, `jq` and `yq`.
 //!
-//! An error rejects the test, with two exceptions: a check does not run and makes the verdict
-//! `unknown`, and a custom fault gets a warning.
+//! An error rejects the test, except that a custom fault gets a warning. In a check, which could hold
+//! because of the mistake, a name that resembles a placeholder is an error inside quotes too.
 
 use danso_vocab::suggest::similar;
 
