@@ -8,7 +8,7 @@ pub const RUN_CHECKS: &[(&str, &str)] = &[
     (late::NAME, "the final reads waited for effects that came late"),
     (unchanged::NAME, "under eventual consistency, some read shows a change"),
     (checks::NAME, "each [[check]] of the test file passed"),
-    (logs::NAME, "no log has a line that expect.logs-lack forbids"),
+    (logs::NAME, "no log has a report of a sanitizer, or a line that expect.logs-lack forbids"),
     (assertions::NAME, "the assertions of the Antithesis SDK held"),
     (crashes::NAME, "no node terminated unexpectedly"),
     (restarts::NAME, "nodes with restart = \"always\" that exited stayed up again"),

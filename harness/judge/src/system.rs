@@ -22,14 +22,14 @@ pub const NOTHING_CHECKS: &str = "nothing checks the results: add `model` to [wo
 /// The maximum number of names in a list.
 const MAX_LISTED: usize = 8;
 
-/// One finding for each kind of inspection that the plan asks for.
+/// One finding for each kind of inspection that the plan asks for, or that has found a defect.
 pub(crate) fn examine(Case { history, plan, .. }: Case<'_>) -> Vec<Examined> {
     let Some(plan) = plan else { return Vec::new() };
     let request = &plan.inspection;
     let deadline = plan.rules.deadline;
     let judged = [
         (!request.checks.is_empty()).then(|| checks::judge(history, &request.checks, deadline)),
-        (!request.logs_lack.is_empty()).then(|| logs::judge(history, &request.logs_lack)),
+        logs::judge(history, &request.logs_lack),
         request.assertions.then(|| assertions::judge(history)),
     ];
     let mut all = Vec::new();

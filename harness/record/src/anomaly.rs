@@ -21,6 +21,8 @@ pub const UNAVAILABLE: &str = "unavailable";
 pub const CHECK_VIOLATED: &str = "check-violated";
 /// A line matches `expect.logs-lack`.
 pub const LOG_MATCHED: &str = "log-matched";
+/// A sanitizer or a race detector has reported a defect.
+pub const SANITIZER_REPORT: &str = "sanitizer-report";
 /// An `always` was false, or an `unreachable` was reached.
 pub const ASSERTION_VIOLATED: &str = "assertion-violated";
 

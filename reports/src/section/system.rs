@@ -61,7 +61,7 @@ fn checks(history: &History) -> Option<Html> {
 
 fn reports(record: &Record<'_>) -> Option<Html> {
     let mut all = LogExcerpt::intact(record.history);
-    all.retain(|(.., excerpt)| excerpt.report.is_some());
+    all.retain(|(.., excerpt)| excerpt.report.is_some() && !excerpt.is_defect);
     all.sort_by_key(|(.., excerpt)| excerpt.at.unwrap_or(u64::MAX));
     let heading = |node: Option<NodeId>, excerpt: &LogExcerpt| {
         let node = record.names().join(node.as_slice(), ", ");
@@ -74,7 +74,7 @@ fn reports(record: &Record<'_>) -> Option<Html> {
     };
     (!all.is_empty()).then(|| {
         html! {
-            h3 { "Panics and sanitizer reports" }
+            h3 { "Panics and failures of sanitizers" }
             p .none { "These do not change the verdict. A line that matches " code { "expect.logs-lack" } " is an anomaly." }
             @for (i, (_, node, excerpt)) in all.iter().take(MAX_EXCERPTS).enumerate() {
                 details open[i < EXPANDED_EXCERPTS] { summary { (heading(*node, excerpt)) } (block(&lines(excerpt))) }

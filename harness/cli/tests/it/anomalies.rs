@@ -135,6 +135,8 @@ if bug == "not-recovered":
     open("lock", "x")
 if bug == "log-matched":
     print("corrupt page", file=sys.stderr, flush=True)
+if bug == "sanitizer-report":
+    print("WARNING: DATA RACE", file=sys.stderr, flush=True)
 if bug == "assertion-violated":
     record = dict(hit=True, must_hit=True, condition=False, assert_type="always", message="sorted")
     with open(os.environ["ANTITHESIS_SDK_LOCAL_OUTPUT"], "w") as output:
@@ -179,6 +181,7 @@ const RUNS: &[(&str, &[&str])] = &[
     ("wrong-echo", &[]),
     ("check-violated", &[r#"check=[{run="echo 99", want="100"}]"#]),
     ("log-matched", &[r#"expect.logs-lack=["corrupt"]"#]),
+    ("sanitizer-report", &[]),
     ("assertion-violated", &["expect.assertions=true"]),
 ];
 

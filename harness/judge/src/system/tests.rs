@@ -68,6 +68,19 @@ fn logs_are_valid_only_if_all_of_them_were_searched() {
 }
 
 #[test]
+fn a_reported_defect_is_an_anomaly_without_any_pattern() {
+    let reported = |is_defect| {
+        let (log, line) = ("stderr".into(), "WARNING: DATA RACE".into());
+        let report = Some("a data race".into());
+        let note = LogExcerpt { report, is_defect, log, line, ..Default::default() }.note();
+        judgement(&InspectionRequest::default(), vec![note.clone(), note])
+    };
+    assert_verdict(&reported(true), Verdict::Invalid, "to stderr, which is a data race");
+    assert_eq!(reported(true).1, ["a data race"]);
+    assert_eq!(reported(false).0.verdict, Verdict::Valid);
+}
+
+#[test]
 fn assertions_that_were_not_seen_are_not_success() {
     let request = InspectionRequest { assertions: true, ..Default::default() };
     let read = |known, evaluated| {

@@ -66,6 +66,9 @@ pub struct LogExcerpt {
     pub pattern: Option<usize>,
     /// Without a pattern: what the line reports, as in `a Rust panic`.
     pub report: Option<String>,
+    /// Whether that report proves a defect, as those of sanitizers and race detectors do.
+    #[serde(default, rename = "defect", skip_serializing_if = "std::ops::Not::not")]
+    pub is_defect: bool,
     /// `stdout`, `stderr`, or the name of a file and the number of the line.
     pub log: String,
     /// When it was printed, in ns since time 0; `None` for a line of a file.

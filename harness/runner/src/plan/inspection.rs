@@ -6,13 +6,14 @@ use std::time::Duration;
 use danso_adapters::ConfigError;
 use danso_engine::cluster::inspect::{Inspection, LogPattern};
 use danso_engine::target::parts::TargetParts;
-use danso_record::anomaly::{ASSERTION_VIOLATED, CHECK_VIOLATED, LOG_MATCHED};
+use danso_record::anomaly::{ASSERTION_VIOLATED, CHECK_VIOLATED, LOG_MATCHED, SANITIZER_REPORT};
 use danso_record::notes::late::max_wait;
 use danso_record::planned::check_repeats;
 use danso_vocab::{Plan, Value};
 
 /// The anomalies that an inspection can show.
-pub(crate) const ANOMALIES: [&str; 3] = [CHECK_VIOLATED, LOG_MATCHED, ASSERTION_VIOLATED];
+pub(crate) const ANOMALIES: [&str; 4] =
+    [CHECK_VIOLATED, LOG_MATCHED, SANITIZER_REPORT, ASSERTION_VIOLATED];
 
 /// How long the checks of a plan may take together.
 pub(crate) fn max_time(plan: &Plan) -> Duration {

@@ -47,7 +47,7 @@ fn a_system_that_reports_nothing_wrong_is_valid() {
     said.says("never held: `a <b>claim</b>`");
     assert_eq!(processes(dir.path().to_str().unwrap()), [] as [std::path::PathBuf; 0]);
     let report = read(latest(dir.path()).join("report.html"));
-    for text in ["Panics and sanitizer reports", "that never held", "<h3>Checks</h3>"] {
+    for text in ["Panics and failures of sanitizers", "that never held", "<h3>Checks</h3>"] {
         assert!(report.contains(text), "{text}");
     }
     assert!(!report.contains("<b>claim"));

@@ -14,7 +14,7 @@ use danso_sandbox::task::lock;
 use danso_vocab::{Event, NodeId, warning};
 
 use super::notes::clipped;
-use super::pattern::{self, LogPattern};
+use super::pattern::{self, LogPattern, Report};
 use crate::record::recorder::Recorder;
 
 /// The numbers of lines of an excerpt before and after its own: after a report comes its stack.
@@ -39,14 +39,19 @@ pub(crate) struct LogSearch {
     found: Mutex<Found>,
 }
 
+/// By what they report: the first line, and the number of lines by node.
+type Reports = BTreeMap<String, (String, BTreeMap<NodeId, u64>)>;
+
 #[derive(Default)]
 struct Found {
     /// The number of logs that are being read.
     reading: usize,
     /// The number of lines, by pattern and node.
     matches: BTreeMap<(usize, NodeId), u64>,
-    /// By what they report: the first line, and the number of lines by node.
-    reports: BTreeMap<String, (String, BTreeMap<NodeId, u64>)>,
+    /// The reports that are warnings.
+    reports: Reports,
+    /// The same for those that are anomalies.
+    defects: Reports,
     files: u64,
     gaps: BTreeSet<String>,
     remarks: BTreeSet<String>,
@@ -108,7 +113,7 @@ impl LogSearch {
         lock(&self.found).remarks.insert(text);
     }
 
-    /// Records the totals, and a warning for each kind of report. `label` names a node.
+    /// Records the totals, and a warning for each kind of report that proves no defect. `label` names a node.
     pub(crate) fn finish(&self, label: impl Fn(NodeId) -> String) {
         let found = lock(&self.found);
         for (what, (line, nodes)) in &found.reports {
@@ -160,17 +165,19 @@ impl LogSearch {
                 excerpts.push(LogExcerpt { pattern: Some(position), ..excerpt(at) });
             }
         }
-        let Some((what, at)) = pattern::report(line).filter(|_| !has_matched) else {
+        let Some(Report { what, at, is_defect }) = pattern::report(line).filter(|_| !has_matched)
+        else {
             return excerpts;
         };
-        let reports = &mut lock(&self.found).reports;
+        let Found { reports, defects, .. } = &mut *lock(&self.found);
+        let reports = if is_defect { defects } else { reports };
         if reports.len() < MAX_REPORT_KINDS || reports.contains_key(&what) {
             let first = || (excerpt(at).line, BTreeMap::new());
             let lines =
                 reports.entry(what.clone()).or_insert_with(first).1.entry(node).or_default();
             *lines += 1;
             if *lines <= MAX_REPORT_EXCERPTS {
-                excerpts.push(LogExcerpt { report: Some(what), ..excerpt(at) });
+                excerpts.push(LogExcerpt { report: Some(what), is_defect, ..excerpt(at) });
             }
         }
         excerpts

@@ -52,32 +52,52 @@ fn bracketed_word(text: &str) -> Option<&str> {
     words.find(|word| LEVELS.iter().any(|level| word.to_lowercase().starts_with(level)))
 }
 
-/// What a line reports, and where in it, if it begins the report of a panic, a data race or a
-/// sanitizer.
-pub(super) fn report(line: &str) -> Option<(String, usize)> {
-    const MARKS: [(&str, &str); 3] = [
-        (" panicked at ", "a Rust panic"),
-        ("WARNING: DATA RACE", "a data race that Go's race detector found"),
-        ("http: panic serving ", "a Go panic"),
-    ];
+/// The beginning of the report of a panic, a data race or a sanitizer.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Report {
+    /// As in `a Rust panic`.
+    pub(super) what: String,
+    /// Its position in the line.
+    pub(super) at: usize,
+    /// Whether it proves a defect of the program.
+    pub(super) is_defect: bool,
+}
+
+/// What a line reports, if it begins a report.
+pub(super) fn report(line: &str) -> Option<Report> {
+    const MARKS: [(&str, &str); 2] =
+        [(" panicked at ", "a Rust panic"), ("http: panic serving ", "a Go panic")];
     const BEGINNINGS: [(&str, &str); 2] =
         [("panic: ", "a Go panic"), ("fatal error: ", "a fatal error of the Go runtime")];
+    let defect = |what: &str, at| Report { what: what.to_owned(), at, is_defect: true };
     let marked = MARKS.iter().find(|(mark, _)| line.contains(mark));
     if let Some((mark, what)) = marked.or(BEGINNINGS.iter().find(|(b, _)| line.starts_with(b))) {
-        return Some(((*what).to_owned(), line.find(mark)?));
+        return Some(Report { what: (*what).to_owned(), at: line.find(mark)?, is_defect: false });
     }
-    if line.contains("Sanitizer: ") {
-        // `==7==ERROR: AddressSanitizer: heap-use-after-free`; `SUMMARY:` repeats it.
-        let at = line.find("Sanitizer: ")?;
-        let (level, tool) = line[..at].rsplit_once(": ")?;
-        let is_report = ["ERROR", "WARNING", "FATAL"].iter().any(|word| level.ends_with(word));
-        let is_name = tool.len() <= 20 && tool.bytes().all(|byte| byte.is_ascii_alphabetic());
-        return (is_report && is_name).then(|| (format!("a report of {tool}Sanitizer"), at));
+    if let Some(at) = line.find("WARNING: DATA RACE") {
+        return Some(defect("a data race that Go's race detector found", at));
+    }
+    if let Some(at) = line.find("Sanitizer: ") {
+        return report_of_sanitizer(line, at);
     }
     // `x.c:3:5: runtime error: signed integer overflow`
-    let at = line.contains(": runtime error: ").then(|| line.find(": runtime error: "))??;
+    let at = line.find(": runtime error: ")?;
     let is_place = line[..at].ends_with(|c: char| c.is_ascii_digit() || c == '>');
-    is_place.then(|| ("a report of UndefinedBehaviorSanitizer".to_owned(), at))
+    is_place.then(|| defect("a report of UndefinedBehaviorSanitizer", at))
+}
+
+/// `==7==ERROR: AddressSanitizer: heap-use-after-free`, which `SUMMARY:` repeats.
+fn report_of_sanitizer(line: &str, at: usize) -> Option<Report> {
+    /// The sanitizer could not work, or could not get memory for the program.
+    const FAILURES: [&str; 5] =
+        ["out of memory", "failed to", "unable to", "memory mapping", "memory layout"];
+    let (level, tool) = line[..at].rsplit_once(": ")?;
+    let is_report = ["ERROR", "WARNING", "FATAL"].iter().any(|word| level.ends_with(word));
+    let is_name = tool.len() <= 20 && tool.bytes().all(|byte| byte.is_ascii_alphabetic());
+    let is_defect =
+        !level.ends_with("FATAL") && FAILURES.iter().all(|words| !line[at..].contains(words));
+    let what = format!("a {} of {tool}Sanitizer", if is_defect { "report" } else { "failure" });
+    (is_report && is_name).then_some(Report { what, at, is_defect })
 }
 
 /// A line without the escape sequences that set colours, which may divide its words.
@@ -135,7 +155,16 @@ mod tests {
             ("WARNING: ThreadSanitizer: data race (pid=9)", "ThreadSanitizer"),
             ("a.c:3:5: runtime error: signed integer overflow", "UndefinedBehaviorSanitizer"),
         ] {
-            assert!(report(line).is_some_and(|(found, _)| found.contains(what)), "{line}");
+            let found = report(line).unwrap();
+            assert!(found.what.contains(what), "{line}");
+            assert_eq!(found.is_defect, what.ends_with("Sanitizer") || what == "race detector");
+        }
+        for line in [
+            "FATAL: ThreadSanitizer: unexpected memory mapping 0x5a-0x5b",
+            "==1==WARNING: ThreadSanitizer: memory layout is incompatible",
+            "==1==ERROR: AddressSanitizer: out of memory: allocator is trying to allocate 0x10 bytes",
+        ] {
+            assert!(!report(line).unwrap().is_defect, "{line}");
         }
         for line in ["SUMMARY: AddressSanitizer: x", "no panic: all well", "lua: runtime error: x"]
         {

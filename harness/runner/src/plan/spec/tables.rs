@@ -304,7 +304,7 @@ pub(super) struct ExpectTable {
     pub(super) refusals: Option<OneOrMore>,
     /// Regular expressions. A line in the output or the log files of a node that matches one is the
     /// anomaly `log-matched`.
-    #[schemars(example = json!(["panicked", "DATA RACE"]))]
+    #[schemars(example = json!(["panicked", "corrupt"]))]
     pub(super) logs_lack: Option<OneOrMore>,
     /// Whether to read the assertions that nodes report through the Antithesis SDK. A false `always`
     /// is the anomaly `assertion-violated`.
