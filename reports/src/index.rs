@@ -77,6 +77,9 @@ fn state(suite: &Suite) -> (&'static str, String) {
         (_, 1..) => ("invalid", format!("{failed} of {} tests failed", suite.tests.len())),
         (State::CutShort(_), _) => ("interrupted", "interrupted".to_owned()),
         (State::Running, _) => ("interrupted", "not finished".to_owned()),
+        (State::Ended, _) if let left @ 1.. = suite.count(Outcome::NotRun) => {
+            ("unknown", format!("{left} of {} tests not run", suite.tests.len()))
+        }
         (State::Ended, _) => match (suite.count(Outcome::Unknown), suite.count(Outcome::Passed)) {
             (0, 0) => ("unknown", "nothing was run".to_owned()),
             (0, _) => ("valid", "passed".to_owned()),

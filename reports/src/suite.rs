@@ -102,11 +102,11 @@ pub struct Try {
 )]
 #[strum(serialize_all = "kebab-case")]
 pub enum Outcome {
-    /// It has not been run.
+    /// It has not been run, or this machine cannot run it.
     #[default]
     #[strum(serialize = "not run")]
     NotRun,
-    /// It cannot be run here, or not with this target.
+    /// Its target cannot run it.
     Skipped,
     /// It is running, or the suite was killed during the run.
     Running,
@@ -152,6 +152,12 @@ impl Test {
     /// That of the run which decides its outcome.
     pub fn explanation(&self) -> Option<&Explanation> {
         self.decisive()?.explanation.as_deref()
+    }
+
+    /// Why it cannot be run, if it cannot.
+    pub fn obstacle(&self) -> Option<&str> {
+        let is_left_out = self.outcome <= Outcome::Skipped && !self.reason.is_empty();
+        is_left_out.then_some(&self.reason)
     }
 
     /// The total duration of its tries.

@@ -149,6 +149,7 @@ fn record(options: &SuiteOptions, planned: &PlannedSuite) -> Suite {
 
 /// The record of a test before its first run.
 fn test(case: &TestCase) -> Test {
+    let is_skipped = case.skipped.is_some() && !case.is_beyond_machine;
     Test {
         name: case.name.clone(),
         target: case.target.clone(),
@@ -159,7 +160,7 @@ fn test(case: &TestCase) -> Test {
         reproduce: case.reproduce(),
         expected: case.expected.clone(),
         chosen: None,
-        outcome: if case.skipped.is_some() { Outcome::Skipped } else { Outcome::NotRun },
+        outcome: if is_skipped { Outcome::Skipped } else { Outcome::NotRun },
         reason: case.skipped.clone().unwrap_or_default(),
         tries: Vec::new(),
     }

@@ -16,9 +16,27 @@ pub mod settings;
 pub mod spec;
 pub mod workload;
 
+use std::path::Path;
+
 use danso_judge::plan::{pairs, table_of};
 use danso_vocab::Plan;
 use danso_vocab::words::counted;
+
+use crate::common::error::usage;
+
+/// Whether this is the name of a stored plan, with its extension in upper or lower case.
+pub fn is_plan_file(name: &str) -> bool {
+    Path::new(name).extension().is_some_and(|ending| ending.eq_ignore_ascii_case("json"))
+}
+
+/// Reads a stored plan of any release.
+///
+/// # Errors
+/// If the file cannot be read, or is not a plan.
+pub fn read_plan(file: &str) -> anyhow::Result<Plan> {
+    let bytes = std::fs::read(file).map_err(|error| usage(format!("{file}: {error}")))?;
+    danso_migrate::plan(&bytes).map_err(|error| usage(format!("{file}: {error}")))
+}
 
 /// The plan as one line.
 pub fn headline(plan: &Plan) -> String {

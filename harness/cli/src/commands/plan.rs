@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
-use std::path::Path;
 use std::time::Duration;
 
 use clap::Args;
@@ -13,6 +12,7 @@ use danso_runner::common::toml::as_toml;
 use danso_runner::plan::options::TestOptions;
 use danso_runner::plan::spec::Spec;
 use danso_runner::plan::{headline, lookup, planner};
+use danso_runner::plan::{is_plan_file, read_plan};
 use danso_vocab::plan::{IdleTime, InspectionRequest};
 use danso_vocab::{Fault, NodeId, Nodes, Plan, Start, Value, codec};
 
@@ -57,16 +57,14 @@ pub(crate) fn plan(args: &PlanArgs) -> anyhow::Result<Exit> {
 
 /// The requested plan: drawn, or read from a plan.json. Also the places of its operations.
 pub(crate) fn requested(args: &TestOptions) -> anyhow::Result<(Plan, Vec<(String, String)>)> {
-    if Path::new(&args.test).extension().is_some_and(|e| e.eq_ignore_ascii_case("json")) {
+    if is_plan_file(&args.test) {
         let only_file = TestOptions { test: args.test.clone(), ..TestOptions::default() };
         let waits =
             *args == TestOptions { set: vec!["skip-idle=wait".to_owned()], ..only_file.clone() };
         if *args != only_file && !waits {
             return Err(usage("a plan.json is complete: it takes no further settings"));
         }
-        let bytes = std::fs::read(&args.test).map_err(|e| usage(format!("{}: {e}", args.test)))?;
-        let mut plan =
-            danso_migrate::plan(&bytes).map_err(|e| usage(format!("{}: {e}", args.test)))?;
+        let mut plan = read_plan(&args.test)?;
         if waits {
             plan.rules.idle_time = IdleTime::Awaited;
         }

@@ -172,8 +172,8 @@ fn list(planned: &PlannedSuite) {
     say!("suite {}: {}, seed {}", planned.name, counted(tests.len(), "test"), planned.seed);
     for test in tests {
         say!("{}", test.name);
-        if test.outcome == Outcome::Skipped {
-            say!("    skipped: {}", test.reason);
+        if let Some(obstacle) = test.obstacle() {
+            say!("    {}: {obstacle}", test.outcome.word());
         } else {
             say!("    {}", test.reproduce);
             say!("    expects {}", test.expected);
@@ -183,13 +183,12 @@ fn list(planned: &PlannedSuite) {
 
 fn list_as_json(planned: &PlannedSuite) -> anyhow::Result<()> {
     let entry = |test: &Test| {
-        let skipped = (test.outcome == Outcome::Skipped).then_some(&test.reason);
         serde_json::json!({
             "name": test.name,
             "seed": test.seed,
             "reproduce": test.reproduce,
             "expected": test.expected,
-            "skipped": skipped,
+            "skipped": test.obstacle(),
         })
     };
     let tests: Vec<_> = planned.tests().iter().map(entry).collect();
@@ -225,6 +224,7 @@ mod tests {
         use Outcome::{Error, Failed, NotRun, Passed, Skipped, Unknown};
         let ended = |outcomes: &[Outcome]| of(outcomes, State::Ended, false);
         assert_eq!(ended(&[Passed, Skipped]), Exit::Valid);
+        assert_eq!(ended(&[Passed, NotRun]), Exit::Unknown);
         assert_eq!(ended(&[Passed, Unknown]), Exit::Unknown);
         assert_eq!(ended(&[Failed, Unknown]), Exit::Invalid);
         assert_eq!(ended(&[Failed, Error]), Exit::Internal);

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use danso_reports::suite::without_seed;
 use danso_runner::common::shell;
+use danso_runner::plan::is_plan_file;
 use danso_runner::plan::options::TestOptions;
 use danso_runner::plan::spec::is_test_file;
 use danso_vocab::Rng;
@@ -39,6 +40,8 @@ pub(super) struct TestCase {
     pub(super) arm: usize,
     /// Why it cannot be run.
     pub(super) skipped: Option<String>,
+    /// Whether another machine could run it. Then the suite does not pass.
+    pub(super) is_beyond_machine: bool,
 }
 
 impl TestCase {
@@ -68,9 +71,13 @@ impl TestCase {
         shell::quote(["danso", self.command()].into_iter().chain(words.iter().map(String::as_str)))
     }
 
-    /// This case with another seed.
+    /// This case with another seed. A plan is repeated as it is.
     pub(super) fn with_seed(&self, seed: u64) -> TestCase {
         let mut case = self.clone();
+        if is_plan_file(&case.args.test) {
+            case.name = format!("{}/again-{seed}", case.name);
+            return case;
+        }
         case.name = format!("{}/seed-{seed}", without_seed(&case.name, case.seed));
         case.seed = seed;
         case.args.seed = Some(seed);

@@ -1,6 +1,6 @@
 //! From a suite file to its [`TestCase`]s. Every selected combination is planned before anything runs:
 //! combinations that the user named must be possible; impossible ones that result from a matrix are
-//! listed as skipped.
+//! listed as skipped. What only this machine cannot run is listed as not run, and the suite does not pass.
 
 use std::collections::BTreeSet;
 use std::path::{Component, Path, PathBuf};
@@ -11,7 +11,7 @@ use danso_judge::plan::table_of;
 use danso_runner::common::error::is_usage;
 use danso_runner::plan::options::TestOptions;
 use danso_runner::plan::spec::{Spec, is_test_file, no_such};
-use danso_runner::plan::{lookup, planner};
+use danso_runner::plan::{is_plan_file, lookup, planner, read_plan};
 use danso_vocab::Plan;
 
 use super::cases::{TestCase, drawn_seed};
@@ -102,6 +102,10 @@ impl EntryExpander<'_> {
         let matrix = self.is_matrix();
         let (before, offered) = (cases.len(), selection.offered);
         for (test, target) in &tests {
+            if is_plan_file(test) {
+                cases.extend(self.stored_plan(test, target, selection, cases.len())?);
+                continue;
+            }
             for workload in &workloads {
                 for faults in &faults {
                     let combination = Combination {
@@ -123,7 +127,7 @@ impl EntryExpander<'_> {
                 cases.push(case);
             }
         } else if fresh.len() == selection.offered - offered
-            && fresh.iter().all(|case| case.skipped.is_some())
+            && fresh.iter().all(|case| case.skipped.is_some() && !case.is_beyond_machine)
         {
             let why = fresh[0].skipped.as_deref().unwrap_or_default();
             let why = format!("none of its {} combinations can be run: {why}", fresh.len());
@@ -214,6 +218,29 @@ impl EntryExpander<'_> {
         })
     }
 
+    /// The case of a plan, if it is selected. A plan is complete, so no setting of the suite changes it.
+    fn stored_plan(
+        &self,
+        file: &str,
+        short: &str,
+        selection: &mut Selection<'_>,
+        arm: usize,
+    ) -> anyhow::Result<Option<TestCase>> {
+        let (test, target) = (file.to_owned(), short.to_owned());
+        let args = TestOptions { test: test.clone(), ..TestOptions::default() };
+        let name = match &self.entry.name {
+            Some(name) if self.entry.file.is_some() => name.clone(),
+            Some(name) => format!("{name}/{short}.json"),
+            None => format!("{short}.json"),
+        };
+        if !selection.admits(&name, &args, None, false) {
+            return Ok(None);
+        }
+        let plan = read_plan(file).map_err(|error| self.blame("", &format!("{error:#}")))?;
+        let case = TestCase { seed: plan.seed, ..self.unplanned(name, args, arm)? };
+        Ok(Some(planned(&Combination { test, target, workload: None, faults: None }, case, &plan)))
+    }
+
     /// A combination with each of its seeds.
     fn combine(
         &self,
@@ -260,8 +287,18 @@ impl EntryExpander<'_> {
                 });
                 continue;
             }
-            match spec.and_then(|spec| planner::draw(&spec, seed)) {
+            let mut is_beyond_machine = false;
+            let drawn = spec.and_then(|spec| {
+                let drawn = planner::draw(&spec, seed);
+                is_beyond_machine = drawn.is_err() && planner::is_beyond_machine(&spec);
+                drawn
+            });
+            match drawn {
                 Ok(plan) => cases.push(planned(of, case, &plan)),
+                Err(error) if is_beyond_machine => {
+                    let skipped = self.skipped(of, args, &error.to_string(), arm);
+                    cases.push(TestCase { is_beyond_machine, ..skipped });
+                }
                 Err(error) if matrix && of.was_put_together(&error, seed) => {
                     cases.push(self.skipped(of, args, &error.to_string(), arm));
                 }
@@ -390,12 +427,11 @@ fn planned(of: &Combination, case: TestCase, plan: &Plan) -> TestCase {
     let args = &case.args;
     let injections = plan.schedule.injections.iter();
     let kinds: BTreeSet<String> = injections.map(|i| i.fault.kind.to_string()).collect();
+    let is_file = is_test_file(&args.test) || is_plan_file(&args.test);
     let faults = match &args.faults {
         Some(given) => given.replace(',', "+").replace(' ', ""),
-        None if is_test_file(&args.test) && kinds.is_empty() => "none".to_owned(),
-        None if is_test_file(&args.test) => {
-            kinds.iter().map(String::as_str).collect::<Vec<_>>().join("+")
-        }
+        None if is_file && kinds.is_empty() => "none".to_owned(),
+        None if is_file => kinds.iter().map(String::as_str).collect::<Vec<_>>().join("+"),
         None => "auto".to_owned(),
     };
     TestCase {

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use danso_record::shard::Shard;
 use danso_runner::common::error::usage;
 use danso_runner::plan::folder::SkippedPath;
+use danso_runner::plan::is_plan_file;
 use danso_runner::plan::options::TestOptions;
 use danso_runner::plan::spec::{Spec, definition};
 use danso_vocab::Verdict;
@@ -45,7 +46,7 @@ impl Selection<'_> {
         }
     }
 
-    /// Whether the next test is to run. `spec` is missing if it has a mistake. A hunt runs in every shard.
+    /// Whether the next test is to run. `spec` is missing if it is a plan, or has a mistake. A hunt runs in every shard.
     pub(super) fn admits(
         &mut self,
         name: &str,
@@ -67,6 +68,8 @@ impl Selection<'_> {
             self.hunted.insert(format!("{:?}", TestOptions { seed: None, ..args.clone() }));
         let needless = if has_finding {
             Some("a regression test is not hunted")
+        } else if is_plan_file(&args.test) {
+            Some("a plan is not hunted")
         } else if verdict != Verdict::Valid {
             Some("a test that does not expect `valid` is not hunted")
         } else if !is_new {

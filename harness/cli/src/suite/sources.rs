@@ -29,7 +29,8 @@ pub(super) fn read(
             let found = FolderContents::search(source, out)?;
             // Several folders may have files with the same name.
             let omitted = if is_alone { source } else { Path::new("") };
-            entries.extend(found.tests.into_iter().map(|file| file_entry(file, omitted)));
+            let files = found.tests.into_iter().chain(found.plans);
+            entries.extend(files.map(|file| file_entry(file, omitted)));
             skipped.extend(found.skipped);
             names.push(folder_name(source));
         } else if !source.exists() && !is_test_file(&word) && !word.contains('/') {
@@ -48,11 +49,15 @@ pub(super) fn read(
     Ok((SuiteFile::from_entries(suite_name(&names), entries), skipped))
 }
 
-/// A test file, which is named by its path below the folder `omitted`.
+/// A test file or a plan, which is named by its path below the folder `omitted`. A plan keeps its extension,
+/// since a test file may have its name.
 fn file_entry(file: String, omitted: &Path) -> TestEntry {
     let omitted = omitted.strip_prefix(".").unwrap_or(omitted);
     let path = Path::new(&file);
-    let name = path.strip_prefix(omitted).unwrap_or(path).with_extension("");
+    let mut name = path.strip_prefix(omitted).unwrap_or(path).to_owned();
+    if is_test_file(&file) {
+        name.set_extension("");
+    }
     TestEntry::from_file(name.to_string_lossy().into_owned(), file)
 }
 

@@ -143,6 +143,17 @@ fn drawn_seeds_are_those_of_the_suite() {
 }
 
 #[test]
+fn a_fault_that_the_network_lacks_is_not_run() {
+    let text = "[[test]]\ntarget = 'raft-kv'\nnetwork = 'proxy'\nfaults = ['partition', 'loss', 'byzantine']";
+    let tests = planned(&[("s.toml", text)], |_| {}).unwrap().tests();
+    let outcomes = tests.iter().map(|test| (test.outcome, test.obstacle().is_some()));
+    assert_eq!(
+        Vec::from_iter(outcomes),
+        [(Outcome::NotRun, false), (Outcome::NotRun, true), (Outcome::Skipped, true)]
+    );
+}
+
+#[test]
 fn what_a_target_cannot_do_is_an_error_or_listed() {
     let named = "[[test]]\ntarget = \"queue\"\nworkload = \"register\"\n";
     refused(named, &["s.toml:1:", "does not support"]);

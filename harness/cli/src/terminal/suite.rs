@@ -42,7 +42,7 @@ impl SuiteObserver for SuiteScreen {
             suite.seed,
             options.jobs
         );
-        for test in suite.tests.iter().filter(|t| t.outcome == Outcome::Skipped) {
+        for test in suite.tests.iter().filter(|test| test.obstacle().is_some()) {
             super::print(&line(test));
         }
     }

@@ -91,7 +91,7 @@ fn a_suite_hunts_each_service_and_names_what_it_leaves_out() {
     services.shell(copy).exits(0);
     let listed = services.with("", "suite s --hunt 20s --list");
     listed.exits(0).says("hunt s/orders/pay.toml").says("hunt s/refunds/pay.toml");
-    listed.says("a regression test is not hunted").says("s/found.json: a plan");
+    listed.says("a regression test is not hunted").says("found.json: a plan is not hunted");
 }
 
 #[test]

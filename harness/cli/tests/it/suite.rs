@@ -332,3 +332,23 @@ fn the_suites_of_the_project_can_be_run() {
     canaries.says("raft-kv/stale-read/seed-1").says("expects invalid with stale-read");
     assert_eq!(canaries.out.matches("expects valid").count(), 0);
 }
+
+#[test]
+fn plans_run_and_a_fault_that_cannot_does_not_pass() {
+    let (_turn, dir) = (turn(), tempfile::tempdir().unwrap());
+    let write = |name: &str, text: &str| std::fs::write(dir.path().join(name), text).unwrap();
+    let plan_of = |more: &[&str]| {
+        let args = [&["plan", "noop", "--time=500ms", "--faults=none", "--json"], more].concat();
+        danso(dir.path(), &args).exits(0).out.clone()
+    };
+    write("fixed.json", &plan_of(&[]));
+    write("package.json", "{}");
+    danso(dir.path(), &["suite", "."]).exits(0).says("fixed.json").says("1 passed");
+    write("contrary.json", &plan_of(&["--set=expect.verdict=invalid"]));
+    danso(dir.path(), &["suite", "."]).exits(1).says("1 failed, 1 passed");
+
+    let matrix = "target = 'raft-kv'\nnetwork = 'proxy'\ntime = '1s'\nfaults = ['none', 'loss']";
+    write("proxy.toml", &format!("[[test]]\n{matrix}"));
+    let ran = danso(dir.path(), &["suite", "proxy.toml"]);
+    ran.exits(2).says("1 passed").says("the network `proxy` cannot do");
+}

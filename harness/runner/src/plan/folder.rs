@@ -1,4 +1,4 @@
-//! Finds the test files in a folder and below it.
+//! Finds the test files and the plans in a folder and below it.
 //!
 //! A file is a test if it has `target.kind`, extends a test, or has mostly the keys of one. So a
 //! test with a mistake is an error, and is not skipped. A file that leaves its target, client or
@@ -13,9 +13,9 @@ use serde::Serialize;
 
 use crate::common::error::usage;
 use crate::plan::options::TestOptions;
-use crate::plan::planner;
 use crate::plan::spec::recognize::{self, Content};
 use crate::plan::spec::{Spec, is_test_file};
+use crate::plan::{is_plan_file, planner, read_plan};
 
 /// A TOML file that is not run, or a folder that is not searched.
 #[derive(Debug, Serialize)]
@@ -31,6 +31,8 @@ pub struct SkippedPath {
 pub struct FolderContents {
     /// The paths of the test files.
     pub tests: Vec<String>,
+    /// The paths of the plans. A hunt writes one if no test file can express a finding.
+    pub plans: Vec<String>,
     /// The paths of the suite files, which are also among the skipped ones.
     pub suites: Vec<String>,
     /// What is not a test.
@@ -55,7 +57,7 @@ impl FolderContents {
             }
         }
         found.skipped.sort_by(|a, b| a.path.cmp(&b.path));
-        if found.tests.is_empty() {
+        if found.tests.is_empty() && found.plans.is_empty() {
             let skipped = found.skipped.iter().take(5);
             let skipped = skipped.map(|it| format!("; skipped {}: {}", it.path, it.reason));
             return Err(usage(format!(
@@ -111,7 +113,7 @@ impl FolderContents {
                     Content::Other(reason) => self.skip(name, reason),
                 }
             } else if is_plan(path) {
-                self.skip(name, "a plan, not a test file: run it with `danso run`");
+                self.plans.push(name);
             }
         }
     }
@@ -139,12 +141,12 @@ fn reason_to_skip(folder: &Path, out: Option<&Path>) -> Option<&'static str> {
     }
 }
 
-/// A hunt writes a plan if no test file can express it.
 fn is_plan(file: &Path) -> bool {
     const MAX_BYTES: u64 = 1 << 20;
-    file.extension().is_some_and(|extension| extension == "json")
+    let name = file.to_string_lossy();
+    is_plan_file(&name)
         && file.metadata().is_ok_and(|it| it.is_file() && it.len() <= MAX_BYTES)
-        && std::fs::read(file).is_ok_and(|bytes| danso_migrate::plan(&bytes).is_ok())
+        && read_plan(&name).is_ok()
 }
 
 fn can_be_planned(test: &str) -> bool {

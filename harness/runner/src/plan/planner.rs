@@ -21,6 +21,7 @@ use danso_vocab::plan::{
 use danso_vocab::{NodeId, ParamError, Params, Plan, Rng, Value, Workload};
 use danso_workloads::WORKLOADS;
 
+pub use self::faults::is_beyond_machine;
 use crate::plan::lookup::{self, LookupError};
 use crate::plan::spec::{ErrorSubject, Exclusion, Spec, no_such};
 use crate::plan::workload::{RunWorkload, WorkloadSource};

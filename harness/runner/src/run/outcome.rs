@@ -36,6 +36,7 @@ pub fn judged(plan: &Plan, judgement: &Judgement, cut: Option<&str>) -> (Outcome
 pub fn verdict_of_suite(suite: &Suite) -> Verdict {
     let verdicts = suite.tests.iter().map(|test| match test.outcome {
         Outcome::Failed => Verdict::Invalid,
+        Outcome::NotRun => Verdict::Unknown,
         outcome if suite.is_bad(outcome) => Verdict::Unknown,
         _ => Verdict::Valid,
     });

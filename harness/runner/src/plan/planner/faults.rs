@@ -80,6 +80,27 @@ pub(super) fn draw(
     Ok(planned)
 }
 
+/// Whether a test names a fault for which this machine, or the network that it selects, lacks a mechanism.
+pub fn is_beyond_machine(spec: &Spec) -> bool {
+    let backend = spec.network.parse().ok().and_then(|choice| network::choose(choice).ok());
+    let Some(backend) = backend else { return false };
+    let of_kinds = |names: &[String]| -> Vec<Need> {
+        let kinds = names.iter().filter_map(|name| nemesis::find(name));
+        kinds.flat_map(|kind| kind.needs(&Default::default())).collect()
+    };
+    let needs = match &spec.faults {
+        Faults::Auto => of_kinds(&spec.more_faults),
+        Faults::Kinds(names) => of_kinds(names),
+        Faults::Requests(requests) => {
+            let of = |request: &Request| Some(nemesis::find(&request.kind)?.needs(&request.args));
+            requests.iter().filter_map(of).flatten().collect()
+        }
+    };
+    let machine = Capabilities::new(backend, true, Vec::new());
+    let is_of_target = |need: &Need| matches!(need, Need::Hook(_) | Need::Actions | Need::Versions);
+    needs.into_iter().any(|need| !is_of_target(&need) && machine.have(need).is_err())
+}
+
 /// Why the generated resets that the test asks for cannot reach its client programs.
 fn unreached_clients(
     spec: &Spec,
