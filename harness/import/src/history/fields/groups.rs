@@ -126,7 +126,8 @@ impl<'s> Groups<'s> {
         match self.field.topic {
             Topic::Object | Topic::Namespace => true,
             Topic::Client | Topic::Location => across == 0 && within > 0 && !self.follows_client(),
-            _ if self.count == all => false,
+            // As ids of requests, these values change nothing. As keys, they would make such a read wrong.
+            _ if self.count == all => across > 0,
             // A few repeated ids, or very many keys.
             _ if all > 20 && 10 * self.count > 9 * all => within > across,
             // Another name for the operation.

@@ -203,8 +203,16 @@ fn harmless_fields_are_only_named() {
             let header = if key.is_empty() { "op value >result" } else { "op value >result key" };
             let texts = notations(&format!("{header} {name} / {}", rows.join(" / ")));
             for text in &texts[..if name == "spare" { 1 } else { 5 }] {
-                let notices = read(text).notices.join("; ").replace("Input.", "");
-                assert!(notices.contains(&format!("are not used: {name};")), "{notices}\n{text}");
+                if name == "ticket" && key.is_empty() {
+                    // If it is the key, each read returns the value of another object.
+                    assert!(rejected(text, "").contains("ticket=key"), "{text}");
+                } else {
+                    let notices = read(text).notices.join("; ").replace("Input.", "");
+                    assert!(
+                        notices.contains(&format!("are not used: {name};")),
+                        "{notices}\n{text}"
+                    );
+                }
                 let ignored = with(text, &named(&format!("{name}=ignore"))).unwrap();
                 assert!(!ignored.notices.join("; ").contains("not used"), "{text}");
             }
