@@ -62,6 +62,7 @@ class Summary:
             if result.outcome == "failed":
                 print(f"FAILED   {result.test.name}")
         retried = sum(bool(result.retries) for result in ran)
-        print(f"{counts['passed'] + counts['shortened']} passed, {counts['failed']} failed, {counts['skipped']} skipped")
+        passed = counts["passed"] + counts["shortened"]
+        print(f"{passed} passed, {counts['failed']} failed, {counts['skipped']} skipped")
         print(f"{retried} retried, {counts['deferred']} left to --full, {self._nightly} left to ci/nightly")
         return counts["failed"] == 0 and len(self._results) == self._total
