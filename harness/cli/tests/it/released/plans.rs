@@ -112,9 +112,13 @@ fn stored_plans_keep_their_operations_and_schedules() {
 #[ignore = "nightly"]
 fn more_stored_plans_keep_their_operations_and_schedules() {
     for release in since("61b86b71") {
-        for name in ["append", "custom", "kills", "rate", "read-only", "stop"] {
+        for name in ["append", "custom", "kills", "read-only", "stop"] {
             replay(release, name);
         }
+    }
+    // Earlier releases had no bursts, in which the clients choose one key.
+    for release in since("82139489") {
+        replay(release, "rate");
     }
     for name in ["chained", "limit", "settings"] {
         replay(BASELINE, name);
