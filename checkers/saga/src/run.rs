@@ -141,7 +141,8 @@ impl<'h> Run<'h> {
             };
             log.clock.distrust(|| format!("{why}; declare max-skew"));
         }
-        log.clock.finish(table.max_skew.filter(|_| !is_exact).unwrap_or(Duration::ZERO));
+        let skew = if is_exact { Duration::ZERO } else { table.max_skew.unwrap_or_default() };
+        log.clock.finish(skew);
         log.measure_clock(table);
         let Some(true_times) = true_times else { return };
         let error = log.clock.error();

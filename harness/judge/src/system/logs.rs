@@ -50,7 +50,10 @@ fn anomaly(name: &'static str, subject: &str, because: String, excerpt: &LogExce
 }
 
 fn defect((_, node, excerpt): &Noted<LogExcerpt>) -> Option<Anomaly> {
-    let what = excerpt.report.as_deref().filter(|_| excerpt.is_defect)?;
+    if !excerpt.is_defect {
+        return None;
+    }
+    let what = excerpt.report.as_deref()?;
     let because = format!("{}, which is {what}", written(*node, excerpt));
     Some(anomaly(SANITIZER_REPORT, what, because, excerpt))
 }

@@ -165,10 +165,10 @@ impl LogSearch {
                 excerpts.push(LogExcerpt { pattern: Some(position), ..excerpt(at) });
             }
         }
-        let Some(Report { what, at, is_defect }) = pattern::report(line).filter(|_| !has_matched)
-        else {
+        if has_matched {
             return excerpts;
-        };
+        }
+        let Some(Report { what, at, is_defect }) = pattern::report(line) else { return excerpts };
         let Found { reports, defects, .. } = &mut *lock(&self.found);
         let reports = if is_defect { defects } else { reports };
         if reports.len() < MAX_REPORT_KINDS || reports.contains_key(&what) {
