@@ -184,6 +184,11 @@ impl Clock {
         !self.has_dates && !self.has_counters && self.defect.is_none()
     }
 
+    /// Whether there are timestamps that a setting would make usable.
+    pub(crate) fn is_distrusted(&self) -> bool {
+        self.defect.is_some()
+    }
+
     pub(crate) fn is_usable(&self) -> bool {
         self.defect.is_none() && !self.is_empty()
     }

@@ -84,11 +84,17 @@ pub(crate) struct Totals {
 
 impl Totals {
     pub(crate) fn finding(self, name: &'static str, table: &SagaTable, log: &Log) -> Finding {
-        let notes = self.notes(table, log);
+        let mut notes = self.notes(table, log);
         let undecided =
             self.undecided.iter().map(|(why, sagas)| format!("{sagas} cannot be judged: {why}"));
         let mut doubts = self.remarks.doubts.clone();
         doubts.extend(undecided.take(MAX_LISTED));
+        match self.unchecked_order(table, log) {
+            // The timestamps that were not used may show an anomaly.
+            Some(order) if log.clock.is_distrusted() => doubts.push(order),
+            Some(order) => notes.insert(0, order),
+            None => {}
+        }
         let counts: Vec<(&str, u64)> = self.tally.counts().collect();
         let mut finding = if !counts.is_empty() {
             let all: Vec<String> = counts.iter().map(|(name, n)| format!("{n} {name}")).collect();
@@ -141,17 +147,22 @@ impl Totals {
         finding
     }
 
-    fn notes(&self, table: &SagaTable, log: &Log) -> Vec<String> {
-        let mut notes = Vec::new();
+    /// In how many sagas some order is unknown, and why.
+    fn unchecked_order(&self, table: &SagaTable, log: &Log) -> Option<String> {
         let unordered = ["steps", "compensations"].iter().zip(self.unordered).rev();
         let unordered = unordered.filter(|(_, count)| *count > 0);
         let unordered: Vec<_> = unordered
             .map(|(what, count)| format!("of {what} in {}", counted(count, "saga")))
             .collect();
-        if !unordered.is_empty() {
-            let why = log.clock.why_unordered(table);
-            notes.push(format!("the order {} was not checked: {why}", joined(unordered, "and")));
+        if unordered.is_empty() {
+            return None;
         }
+        let why = log.clock.why_unordered(table);
+        Some(format!("the order {} was not checked: {why}", joined(unordered, "and")))
+    }
+
+    fn notes(&self, table: &SagaTable, log: &Log) -> Vec<String> {
+        let mut notes = Vec::new();
         let open = match table.recovery {
             Some(_) => ", still open and not judged",
             None => ", still open and not judged (set `recovery` if sagas end sooner)",

@@ -97,7 +97,8 @@ fn an_anomaly_lists_every_attempt_and_marks_its_own() {
 #[test]
 fn failed_attempts_leave_a_range_of_amounts() {
     let seats = table(
-        r#"steps = [{ do = "ask" }, { do = "book", undo = "cancel" }]
+        r#"shared-clock = true
+           steps = [{ do = "ask" }, { do = "book", undo = "cancel" }]
            conserved = [{ name = "seats", take = ["book"], held = ["sold"] }]"#,
     );
     let violated = "conservation-violated";
@@ -118,7 +119,8 @@ fn failed_attempts_leave_a_range_of_amounts() {
 #[test]
 fn a_retriable_step_rules_out_an_abort() {
     let check = |steps: &str, result, effects| {
-        check_attempts(&table(&format!("steps = [{steps}]")), result, &attempts(effects), None)
+        let table = table(&format!("shared-clock = true\nsteps = [{steps}]"));
+        check_attempts(&table, result, &attempts(effects), None)
     };
     let (tried, confirm) =
         (r#"{ do = "try", undo = "cancel" }"#, r#"{ do = "confirm", kind = "retriable" }"#);

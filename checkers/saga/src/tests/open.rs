@@ -9,7 +9,8 @@ const ALL: &str = "book_flight book_hotel book_car";
 
 /// A run in which `s` has these steps, and these answers after the deadline.
 fn run(keys: &str, steps: &str, answers: &[Value]) -> Finding {
-    let mut run = Recorder::new(trip(&format!("'run deadline' = '30s'\n{keys}")));
+    let mut run =
+        Recorder::new(trip(&format!("shared-clock = true\n'run deadline' = '30s'\n{keys}")));
     run.start("a", "accepted").start("s", "accepted").outcome("a", "booked").closing().wait();
     for answer in answers {
         run.outcome("s", answer.clone());

@@ -136,7 +136,8 @@ fn a_missing_compensation_may_still_follow() {
 fn effects_need_a_start() {
     let both = [rows("s", 0, BOOKED), rows("ghost", 0, "book_flight")].concat();
     expect(&run(trip(""), "booked", both.clone()), "orphan-step", "no client started it");
-    expect(&run(trip("shared-data = true"), "booked", both), "valid", "ignored 1 saga (ghost)");
+    let shared = trip("shared-data = true\nshared-clock = true");
+    expect(&run(shared, "booked", both), "valid", "ignored 1 saga (ghost)");
     expect(&run(trip(""), "booked", rows("17", 0, BOOKED)), "unknown", "ids such as 17");
 }
 
@@ -167,7 +168,7 @@ fn timestamps_need_one_clock_or_a_skew() {
     let forward = |keys: &str| run(trip(keys), "cancelled", rows("s", 0, FORWARD));
     expect(
         &forward(""),
-        "valid",
+        "unknown",
         "the order of compensations in 1 saga and of steps in 1 saga was not",
     );
     expect(&forward("max-skew = \"1s\""), "valid", "less than max-skew = 1 s");
@@ -180,7 +181,7 @@ fn timestamps_need_one_clock_or_a_skew() {
     expect(&forward("max-skew = \"1h\"\nshared-clock = true"), "wrong-compensation-order", "");
     let mut faulty = Recorder::new(trip("shared-clock = true"));
     faulty.start("s", "cancelled").note("clock-bump", "").closing().effects(rows("s", 0, FORWARD));
-    expect(&faulty.finding(), "valid", "the run has clock faults; declare max-skew");
+    expect(&faulty.finding(), "unknown", "the run has clock faults; declare max-skew");
 }
 
 #[test]
@@ -212,8 +213,8 @@ fn rows_and_timestamps_have_many_forms() {
 
 #[test]
 fn a_pivot_cannot_be_taken_back() {
-    let steps =
-        r#"steps = [{ do = "a", undo = "-a" }, { do = "p", kind = "pivot" }, { do = "r" }]"#;
+    let steps = r#"shared-clock = true
+        steps = [{ do = "a", undo = "-a" }, { do = "p", kind = "pivot" }, { do = "r" }]"#;
     let check = |result, effects| run(table(steps), result, rows("s", 0, effects));
     expect(&check("aborted", "a -a"), "valid", "");
     expect(&check("aborted", "a p"), "split-decision", "its pivot p was applied");
@@ -227,6 +228,7 @@ fn a_pivot_cannot_be_taken_back() {
 #[test]
 fn quantities_are_conserved() {
     let keys = r#"
+        shared-clock = true
         steps = [{ do = "debit", undo = "refund" }, { do = "credit" }]
         [[saga.conserved]]
         name = "money"
@@ -275,6 +277,7 @@ fn quantities_are_conserved() {
     expect(&check("committed", bare, &after("90"), bare), "unknown", "rows of debit lack `3`");
 
     let seats = r#"
+        shared-clock = true
         steps = [{ do = "book", undo = "cancel" }]
         conserved = [{ name = "seats", take = ["book"], held = ["sold"], returned = ["back"] }]"#;
     for (state, result) in

@@ -9,7 +9,7 @@ const FIRST: &str = r#"{"id": 1, "status": "booked"}"#;
 
 /// The sagas have the ids 1, 2, ….
 fn run(keys: &str, starts: &[&str], sagas: &[&str]) -> Finding {
-    let mut recorder = Recorder::new(trip(&format!("id = '/id'\n{keys}")));
+    let mut recorder = Recorder::new(trip(&format!("id = '/id'\nshared-clock = true\n{keys}")));
     for start in starts {
         let outcome = match *start {
             "info" => Outcome::Info("timeout".into()),

@@ -9,6 +9,7 @@ use crate::{Attempt, SagaTable};
 fn order(keys: &str) -> SagaTable {
     table(&format!(
         r#"{keys}
+        shared-clock = true
         steps = [{{ do = "reserve", undo = "release" }}, {{ do = "charge", undo = "refund" }}]
         conserved = [{{ name = "money", take = ["charge"], amount = "amount" }}]"#
     ))
