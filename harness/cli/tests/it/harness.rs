@@ -123,11 +123,14 @@ impl Ran {
 fn has_serious_doubt(dir: &Path, began: SystemTime) -> bool {
     let files = glob::glob(&format!("{}/*/*/*/results.json", dir.display())).unwrap().flatten();
     let mut recent = files.filter(|file| file.metadata().unwrap().modified().unwrap() >= began);
-    recent.any(|file| {
-        let results = results(file.parent().unwrap());
-        let mut doubts = results["judgement"]["doubts"].as_array().into_iter().flatten();
-        doubts.any(|doubt| doubt["cause"] == "system" || doubt["cause"] == "evidence")
-    })
+    recent.any(|file| is_seriously_doubted(file.parent().unwrap()))
+}
+
+/// Whether this run has a doubt about the system or the evidence.
+pub(crate) fn is_seriously_doubted(run: &Path) -> bool {
+    let results = results(run);
+    let mut doubts = results["judgement"]["doubts"].as_array().into_iter().flatten();
+    doubts.any(|doubt| doubt["cause"] == "system" || doubt["cause"] == "evidence")
 }
 
 /// A command whose output is the same whether or not a GitHub runner executes the tests.

@@ -8,7 +8,7 @@ use danso_testing::retry;
 use danso_vocab::Verdict;
 
 use super::{build_java, fixture, new_app};
-use crate::harness::{danso, shell, turn};
+use crate::harness::{danso, is_seriously_doubted, results, shell, turn};
 
 /// A misbehaviour of `contract/service.py`, an exit code, and a part of the output.
 type Case = (&'static str, i32, &'static str);
@@ -58,12 +58,17 @@ fn passes_with(
     shell(dir, &format!("cp '{}'/*.* .", fixture("contract"))).exits(0);
     std::fs::write(dir.join("contract.toml"), format!("extends = 'base.toml'\n{tables}")).unwrap();
     let run = |(case, code, text): Case| {
-        // A busy machine can leave a run undecided, but must not turn it into another verdict.
         retry(3, |attempt| {
             let (actual, output) = perform(case, attempt.into());
-            assert!([Some(code), Some(2)].contains(&actual), "{case}: {output}");
-            let is_expected = actual == Some(code) && output.contains(text);
-            if is_expected { Ok(()) } else { Err(format!("{case}: {output}")) }
+            if actual == Some(code) && output.contains(text) {
+                return Ok(());
+            }
+            // On a busy machine a run can test too little, or miss the kill that each case needs.
+            assert_eq!(actual, Some(2), "{case}: {output}");
+            let run = dir.join(case).join("latest");
+            let has_missed_kill = results(&run)["faults"][0]["bit"] == false;
+            assert!(has_missed_kill || !is_seriously_doubted(&run), "{case}: {output}");
+            Err(format!("{case}: {output}"))
         });
     };
     let _turn = turn();
