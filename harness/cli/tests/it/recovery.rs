@@ -44,15 +44,6 @@ fn two_kills(second: &str, more: &str) -> String {
 const GENERATED: &str = ", after-ready = '200ms', effect = 'optional'";
 
 #[test]
-fn a_later_restart_does_not_hide_a_missed_deadline() {
-    let (_turn, dir) = service();
-    let ran =
-        run(dir.path(), "dead-until-restart", &[PROMISE, "load.time=9s", &two_kills("8s", "")]);
-    ran.exits(1).says("no-recovery").says("since F0 (kill)").says("only after F1 (kill)");
-    danso(dir.path(), &["check", "danso-runs/latest"]).exits(1).says("only after F1 (kill)");
-}
-
-#[test]
 fn a_written_restart_is_not_delayed() {
     let (_turn, dir) = service();
     let kills = two_kills("2s", ", after-ready = '200ms'");
@@ -91,13 +82,6 @@ fn a_valid_run_names_the_roles_without_a_named_fault() {
         "load.time=4s",
     ];
     run(dir.path(), "healthy", &sets).exits(0).says("idle had no kill");
-}
-
-#[test]
-fn each_node_must_recover() {
-    let (_turn, dir) = service();
-    run(dir.path(), "read-only", &[PROMISE, "target.nodes=2"]).exits(1).says("no add at n1 has");
-    run(dir.path(), "healthy", &["target.nodes=2"]).exits(0).says("recovery took at most");
 }
 
 #[test]

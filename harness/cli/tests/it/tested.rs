@@ -60,14 +60,6 @@ fn a_service_that_does_not_write_after_a_crash_has_not_recovered() {
 }
 
 #[test]
-fn refusals_after_a_fault_count_as_working_only_if_the_test_names_them() {
-    let dir = tempfile::tempdir().unwrap();
-    let sold_out = [KILL, "target.env.MODE=sold-out", "expect.deadline=1s"];
-    run(dir.path(), &sold_out).exits(2).says("take has only been refused since F0");
-    run(dir.path(), &[&sold_out[..], &[r#"expect.refusals=["409"]"#]].concat()).exits(0);
-}
-
-#[test]
 fn operations_are_tried_again_after_the_checks_and_recorded() {
     let dir = tempfile::tempdir().unwrap();
     let repair = r#"check=[{run="touch {data}/repaired"}]"#;

@@ -12,7 +12,7 @@ MODE = os.environ.get("MODE", "")
 STARTED = pathlib.Path("started")
 IS_RESTARTED = STARTED.exists()
 LOCK = contextlib.nullcontext() if MODE == "race" else threading.Lock()
-STATUS_AFTER_RESTART = {"read-only": 500, "unavailable": 503, "sold-out": 409}
+STATUS_AFTER_RESTART = {"read-only": 500, "unavailable": 503}
 
 
 class Tickets:
