@@ -30,7 +30,8 @@ use danso_vocab::evidence::FieldRow;
 use danso_vocab::scenario::{Pair, Scenario, invoked_at, pair_name};
 use danso_vocab::words::{counted, joined};
 use danso_vocab::{
-    Anomaly, Call, Checker, Evidence, Finding, History, Limits, Op, OpId, Outcome, Status, Value,
+    Anomaly, Call, Checker, Evidence, Finding, History, Limits, Op, OpId, Outcome, Property,
+    Status, Unchecked, Value, Verdict,
 };
 
 use self::observation::Reply;
@@ -72,18 +73,30 @@ fn outcome(op: Op<'_>) -> Outcome {
 }
 
 impl Serial {
-    /// The warnings about the fields that are ignored in these scenarios.
+    /// A warning for each ignored field that these scenarios lack.
     pub fn warnings(&self, all: &[Observation]) -> Vec<String> {
-        let suspicious = Vec::from_iter(SerialOrders::new(all).suspicious());
         let unused =
             self.ignored.iter().filter(|path| !all.iter().any(|run| run.removed.contains(*path)));
-        let mut warnings = Vec::from_iter(
-            unused.map(|path| format!("no result has {path}, which `ignore` names")),
-        );
-        if !suspicious.is_empty() {
-            warnings.push(format!("a race can hide in fields that vary between serial runs; make them repeatable, or list them in workload.ignore: {}", suspicious.join(", ")));
-        }
-        warnings
+        unused.map(|path| format!("no result has {path}, which `ignore` names")).collect()
+    }
+
+    /// The varying fields and the unseen effects in which a race can hide.
+    fn unchecked(&self, orders: &SerialOrders<'_>) -> Vec<Unchecked> {
+        let fields = orders.suspicious();
+        let listed: Vec<_> = fields.iter().map(|field| format!("{field:?}")).collect();
+        let varies = Property::VaryingFields.unchecked(format!(
+            "a race can hide in what varies between serial runs: make it repeatable, or add ignore = [{}] to \
+             [workload]",
+            listed.join(", ")
+        ));
+        let reads = joined(&self.closing_reads, "and");
+        let unseen = Property::UnseenEffects.unchecked(format!(
+            "{reads} never showed the effect: return what it changes, or set reads = true if it has none"
+        ));
+        let mut effects = orders.effects();
+        effects.retain(|f, is_shown| self.writes.contains(*f) && !*is_shown);
+        let of_fields = fields.into_iter().map(|field| varies.clone().of(field));
+        of_fields.chain(effects.into_keys().map(|f| unseen.clone().of(f))).collect()
     }
 
     fn read(&self, history: &History) -> Result<Vec<Recorded>, String> {
@@ -174,6 +187,9 @@ impl Serial {
                 Vec::from_iter(doubts.into_iter().chain(remarks.err())).join("; "),
             ),
         };
+        if finding.verdict != Verdict::Unknown {
+            finding.unchecked = self.unchecked(&orders);
+        }
         finding.stats.extend(ignored.iter().map(|path| (format!("{IGNORED}{path}").into(), 1)));
         finding.stats.extend(open.into_iter().map(|name| (name.into(), 1)));
         Ok(finding
@@ -183,7 +199,7 @@ impl Serial {
             .stat("scenarios", all.len() as u64))
     }
 
-    /// The limits of a valid verdict, each after a semicolon; or why nothing was tested.
+    /// What else the trials have shown, each after a semicolon; or why nothing was tested.
     fn remarks(
         &self,
         orders: &SerialOrders<'_>,
@@ -221,7 +237,6 @@ impl Serial {
         let errors: Vec<String> = trials.iter().filter_map(|(_, it)| it.error()).collect();
         let allowed = trials.iter().filter(|(it, _)| *it == TrialResult::Allowed).count();
         let remarks = [
-            (!unseen.is_empty()).then_some(never),
             (trials[0].1.is_dated() && !orders.varying.is_empty())
                 .then(|| "ids were compared only with each other".to_owned()),
             errors

@@ -49,6 +49,7 @@ TRIGGERS = {
     "lost-update": KILL,
     "stray-refund": KILL,
     "late-duplicate": KILL,
+    "panic": KILL,
 }
 
 PYTHON = [sys.executable, "-S", "-B"]
@@ -62,6 +63,8 @@ SAGA = {
     "rows": "effects",
     "steps": [{"do": "charge", "undo": "refund"}],
 }
+WAIVERS = """saga-order compensation orphan-compensations failed-attempts saga-amounts lost-edits varying-fields
+unseen-effects repeated-calls outside-data:* durability panics leader-faults actions""".split()
 # `{key}` and `WithKeys` are replaced in a test without keys.
 PATHS = {"add": "add/{key}/{value}", "read": "read/{key}"}
 
@@ -96,11 +99,13 @@ FEATURES: dict[str, dict[str, Table]] = {
         "python": {"workload": {"model": "client.py:Model", **OPS}},
         "eventual": {"workload": {"model": "client.py:Model", "params": {"consistency": "eventual"}, **OPS}},
         "replicas": {"workload": {"params": {"consistency": "eventual"}, **EDITS}},
-        "saga": {"saga": SAGA},
+        # Its sagas have one step, so one that aborts has nothing to compensate.
+        "saga": {"saga": SAGA, "expect": {"waive": ["compensation"]}},
         "steps": {"workload": {"model": [*PYTHON, "client.py", "steps"], **OPS}},
         "serial": {"workload": {"model": "serial", **OPS}},
         "bundled": {"workload": "set", "params": {"judge": "linearizable", "mix": {"add": 1, "read": 1}}},
     },
+    "waivers": {"none": {}, "all": {"expect": {"waive": WAIVERS}}},
     "keys": {
         "none": {},
         "listed": {"workload": {"keys": ["a"]}},
@@ -134,6 +139,8 @@ CONFLICTS = [
     ("model=bundled", "keys=listed,two,replaced"),
     ("command=run,suite", "corpus=reused,damaged known=unrelated,same-check,fixed,elsewhere"),
     ("command=run", "shards=two"),
+    # It is only a doubt.
+    ("bug=panic", "waivers=all"),
     ("command=hunt,random-hunt,long-hunt,suite-hunt", "faults=listed,rolling"),
     # Pairs take the place of all faults, and need a new object for each trial.
     ("faults=listed,generated,rolling", "model=serial bug=lost-update"),
@@ -184,6 +191,7 @@ REGRESSIONS = [
     "bug=lost-update model=serial",
     "bug=lost-write model=replicas",
     "bug=stray-refund",
+    "bug=panic",
     "bug=late-duplicate",
     "bug=lost-write faults=rolling schedule=keep-quorum",
     "bug=split-brain faults=generated schedule=failover",

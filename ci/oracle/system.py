@@ -128,6 +128,7 @@ class Api(Service):
         self.store = (host, int(port))
         self.acknowledged: list[tuple[float, str, str]] = []
         self.spoiled = 0
+        self.has_panicked = False
         self.failing_since: float | None = None
         self.store_up_since: float | None = None
 
@@ -145,6 +146,10 @@ class Api(Service):
     def answer(self, op: str, key: str, value: str) -> tuple[int, str]:
         if "never-reconnects" in BUGS and self.failing_since:
             return (503, "never-reconnects") if self.is_store_back() else (502, "no answer")
+        if "panic" in BUGS and not self.has_panicked:
+            self.has_panicked = True
+            print("http: panic serving a client", file=sys.stderr, flush=True)
+            append(REACHED, "panic")
         if op == "order":
             # Every fifth saga is refused, and its charge is compensated although it never happened.
             op = "add" if int(value) % 5 else "refund"

@@ -1,6 +1,6 @@
 //! [`Checklist`]: what a run without an anomaly has shown: one sentence, and a line for each property.
 
-use danso_record::judgement::Doubt;
+use danso_record::judgement::{Doubt, PropertyStatus};
 use danso_record::{Finding, Record, inert, stat};
 use danso_vocab::Verdict;
 use danso_vocab::words::{counted, joined};
@@ -23,7 +23,7 @@ pub(crate) struct Checklist {
 /// Something that was checked or measured.
 #[derive(Clone, Debug)]
 pub(crate) struct Property {
-    /// `None` if it was only measured.
+    /// `None` if it was only measured, or is waived.
     pub(crate) verdict: Option<Verdict>,
     pub(crate) name: String,
     pub(crate) evidence: String,
@@ -44,6 +44,14 @@ impl Checklist {
         let findings = judgement.findings.iter().filter(|finding| !finding.reason.is_empty());
         let mut properties: Vec<_> =
             findings.map(|finding| Property::from_finding(finding, &judgement.doubts)).collect();
+        let waived =
+            judgement.properties().into_iter().filter(|it| it.status == PropertyStatus::Waived);
+        properties.extend(waived.map(|waived| Property {
+            verdict: None,
+            name: waived.name.into_owned(),
+            evidence: format!("waived: {}", inert::clip(&waived.reason, 1200)),
+            remedy: None,
+        }));
         properties.extend(recovery(record));
         properties.extend(load(record));
         Some(Checklist { sentence: sentence(record), properties })
@@ -86,11 +94,15 @@ fn sentence(record: &Record<'_>) -> String {
     if judgement.verdict == Verdict::Unknown {
         let open = judgement.findings.iter().filter(|finding| finding.verdict == Verdict::Unknown);
         let has_gaps = open.clone().all(|finding| finding.checker == tested::FINDING);
+        let are_unchecked =
+            open.clone().all(|it| it.checker.parse::<danso_vocab::Property>().is_ok());
         let names: Vec<_> = open.map(|finding| inert::brief(&finding.checker, 20)).collect();
         return if record.history.is_empty() {
             "Nothing was tested.".to_owned()
         } else if has_gaps {
             "No anomaly was found, but too little was tested.".to_owned()
+        } else if are_unchecked {
+            format!("No anomaly was found, but not all was checked: {}.", joined(&names, "and"))
         } else {
             format!(
                 "No anomaly was found, but not all could be decided: {}.",

@@ -25,7 +25,9 @@ use danso_checkers_common::late::{MISSING, STATES};
 use danso_checkers_common::limits::{CheckError, check_memory, poll_stop};
 use danso_checkers_common::{objects, paths};
 use danso_vocab::words::{counted, joined};
-use danso_vocab::{Checker, Finding, History, Limits, NodeId, Op, Status, Value};
+use danso_vocab::{
+    Checker, Finding, History, Limits, NodeId, Op, Property, Status, Unchecked, Value,
+};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use self::occurrences::{Prefixes, prefix};
@@ -50,6 +52,8 @@ pub struct Documents {
     pub unordered: BTreeSet<String>,
     /// The operations whose values must occur in the state.
     pub edits: BTreeMap<String, Edit>,
+    /// The other updates that have unique values.
+    pub undeclared: BTreeSet<String>,
 }
 
 /// What an operation declares about its unique values.
@@ -282,8 +286,25 @@ impl Documents {
             totals.findings.count(STATES, totals.states);
         }
         let Totals { findings, keys, edits, .. } = totals;
-        let finding = findings.finish(NAME, |_| self.reason(replicas, keys, edits));
+        let mut finding = findings.finish(NAME, |_| self.reason(replicas, keys, edits));
+        finding.unchecked.extend(self.unchecked_edits(edits));
         finding.stat("keys", keys).stat("replicas", replicas as u64).stat("edits", edits)
+    }
+
+    /// Replicas that drop the same edit agree. Without unique values, the test does not ask for more.
+    fn unchecked_edits(&self, acknowledged: u64) -> Option<Unchecked> {
+        let reason = match self.undeclared.first() {
+            _ if acknowledged > 0 => return None,
+            _ if !self.edits.is_empty() => {
+                "no edit with `occurs` was acknowledged, so none could be missed".to_owned()
+            }
+            Some(op) => format!(
+                "replicas that lose the same edit still agree: add occurs = \"once\" to workload.ops.{op} \
+                 if its value must stay in the state"
+            ),
+            None => return None,
+        };
+        Some(Property::LostEdits.unchecked(reason))
     }
 
     /// The reason of the verdict `valid`.
@@ -293,13 +314,9 @@ impl Documents {
             (_, 1) => format!("all {replicas} replicas ended with the same state"),
             _ => format!("all {replicas} replicas ended with the same state of {keys} keys"),
         };
-        reason += &match edits {
-            0 if self.edits.is_empty() => {
-                "; lost edits were not checked, since no operation has `occurs`".to_owned()
-            }
-            0 => "; lost edits were not checked, since no declared one was acknowledged".to_owned(),
-            _ => format!("; none of {} is lost", counted(edits, "acknowledged edit")),
-        };
+        if edits > 0 {
+            reason += &format!("; none of {} is lost", counted(edits, "acknowledged edit"));
+        }
         let orders = self.unordered.iter().map(|path| format!("the order of {path}"));
         let ignored = Vec::from_iter(self.ignored.iter().cloned().chain(orders));
         if !ignored.is_empty() {

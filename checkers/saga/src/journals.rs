@@ -37,7 +37,7 @@ use crate::effects::log::Log;
 use crate::judge::case::Case;
 use crate::judge::precedence::Event;
 use crate::judge::tally::AnomalyTally;
-use crate::judge::verdict::Totals;
+use crate::judge::verdict::{Orders, Totals};
 use crate::judge::{self, POLL_INTERVAL};
 use crate::table::{SagaOutcome, SagaTable};
 
@@ -58,8 +58,7 @@ struct JournalTotals {
     settled: u64,
     compensations: u64,
     null_compensations: u64,
-    /// Sagas in which the order of some steps is unknown, and that of some compensations.
-    unordered: [u64; 2],
+    orders: Orders,
 }
 
 struct Journals<'a> {
@@ -137,10 +136,10 @@ impl<'a> Journals<'a> {
             let nulls = entries.events.iter().filter(|(event, _)| matches!(event, Event::Null(_)));
             own.null_compensations += nulls.count() as u64;
         }
-        let Totals { mut tally, compensations, unordered, .. } = totals;
-        own.unchecked.orders(unordered, &self.timestamps);
+        let Totals { mut tally, compensations, orders, .. } = totals;
+        own.unchecked.orders(orders, &self.timestamps);
         self.check_states(&mut tally, &mut own.unchecked);
-        Ok(JournalTotals { tally, compensations, unordered, ..own })
+        Ok(JournalTotals { tally, compensations, orders, ..own })
     }
 }
 

@@ -263,8 +263,9 @@ fn record(
             totals.compensations += u64::from(it.compensated() >> step & 1)
         });
     }
-    for (count, is_unknown) in totals.unordered.iter_mut().zip(ruling.unordered) {
-        *count += u64::from(is_unknown);
+    for side in 0..2 {
+        totals.orders.unknown[side] += u64::from(ruling.unordered[side]);
+        totals.orders.is_checked[side] |= ruling.ordered[side] && !ruling.unordered[side];
     }
     ruling
 }
@@ -343,10 +344,11 @@ fn count(case: &Case<'_>, ruling: Ruling, totals: &mut Totals) {
         }
     }
     if !ruling.is_unfinished {
-        for (sagas, steps) in totals.unproven.iter_mut().zip(ruling.unproven) {
-            if steps != 0 {
-                sagas.add(id);
-            }
+        let [steps, compensations] = ruling.unproven;
+        for action in
+            members(steps).map(Action::forward).chain(members(compensations).map(Action::undo))
+        {
+            totals.unproven.entry(action).or_default().add(id);
         }
     }
 }

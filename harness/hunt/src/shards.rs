@@ -11,10 +11,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use danso_judge::system::listed;
+use danso_record::hunt::untried_points;
 use danso_record::shard::Shard;
+use danso_record::unchecked;
 use danso_reports::hunt::HuntResult;
-use danso_reports::suite::{Outcome, State, Suite, Test, Try};
-use danso_vocab::{Timestamp, Verdict};
+use danso_reports::suite::{Outcome, State, Suite, Test, Try, without_seed};
+use danso_vocab::{Property, Timestamp, Verdict};
 
 use self::bugs::MergedBugs;
 pub use self::bugs::{NewTest, ShardHunt};
@@ -29,6 +31,16 @@ pub struct MergedShards {
     /// By the name of what was divided, and by whether that is a file.
     wholes: BTreeMap<(String, bool), Whole>,
     bugs: MergedBugs,
+    /// By the name of a hunt that has shards, and the kind of points that they have found.
+    points: BTreeMap<(String, Property), TriedPoints>,
+}
+
+/// What the shards of a hunt did with one kind of points.
+#[derive(Default)]
+struct TriedPoints {
+    is_tried: bool,
+    /// The time of the longest shard.
+    took: Duration,
 }
 
 /// The shards of one suite or hunt.
@@ -71,6 +83,7 @@ impl MergedShards {
             }
             match hunts.remove(&position) {
                 Some(Ok(hunt)) => {
+                    self.add_points(&test, &hunt.results);
                     let is_replaced = self.bugs.add(&test, hunt);
                     if is_replaced {
                         continue;
@@ -81,6 +94,19 @@ impl MergedShards {
                 None => {}
             }
             self.all.tests.push(test);
+        }
+    }
+
+    fn add_points(&mut self, test: &Test, hunt: &HuntResult) {
+        // A whole hunt has judged its own points.
+        if hunt.shard.is_none() {
+            return;
+        }
+        for (property, is_tried) in &hunt.tried_points {
+            let name = without_seed(&test.name, test.seed).to_owned();
+            let points = self.points.entry((name, *property)).or_default();
+            points.is_tried |= is_tried;
+            points.took = points.took.max(Duration::from_millis(hunt.took_ms));
         }
     }
 
@@ -109,6 +135,12 @@ impl MergedShards {
                 self.add_doubt(&format!("the shards of {name}"), why);
             }
             names.push(name);
+        }
+        for ((name, property), points) in std::mem::take(&mut self.points) {
+            if !points.is_tried {
+                let why = unchecked::with_waivers(&[untried_points(property, points.took)], true);
+                self.add_doubt(&format!("{name}: {property}"), why);
+            }
         }
         let new_tests = self.bugs.conclude(&mut self.all.tests);
         (Suite { name: names.join(", "), state: State::Ended, ..self.all }, new_tests)

@@ -4,7 +4,7 @@ use danso_record::anomaly::is_final_outage;
 use danso_record::excuse::{self, Damage, Excuse};
 use danso_record::notes::{Dependents, LimitUse, Phase, Recorded};
 use danso_record::{Anomaly, Finding, Timeline, fault_kind};
-use danso_vocab::{History, Injection, NodeId, Plan, Time};
+use danso_vocab::{History, Injection, NodeId, Plan, Time, Waiver};
 
 use super::status::JudgedFault;
 use crate::liveness::Liveness;
@@ -22,6 +22,8 @@ pub(crate) struct Case<'a> {
     /// The findings that were not valid before the load resumed.
     pub(crate) earlier: &'a [Finding],
     pub(crate) liveness: Option<&'a Liveness>,
+    /// The waivers besides those of the plan.
+    pub(crate) more_waivers: &'a [Waiver],
 }
 
 /// A fault that began.
@@ -61,7 +63,13 @@ impl<'a> Case<'a> {
             interrupted: None,
             earlier: &[],
             liveness: None,
+            more_waivers: &[],
         }
+    }
+
+    /// What may remain unchecked.
+    pub(crate) fn waivers(self) -> impl Iterator<Item = &'a Waiver> {
+        self.plan.into_iter().flat_map(|plan| &plan.inspection.waivers).chain(self.more_waivers)
     }
 
     /// When an anomaly showed: with the end of a node, during its last operation, or at the end of the run.

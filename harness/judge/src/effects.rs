@@ -44,8 +44,8 @@ pub(crate) fn never_healed(faults: &[JudgedFault]) -> Vec<String> {
 /// Why the faults have not tested the system; empty if they have.
 pub(crate) fn missing(plan: &Plan, faults: &[JudgedFault]) -> Vec<String> {
     let mut missing = described(required_without_effect(plan, faults));
-    // An action is expected to fail while a fault affects its node. The run has a warning about those
-    // that never succeeded.
+    // An action is expected to fail while a fault affects its node. The rule "properties" has those
+    // that never succeeded otherwise.
     let actions = || planned(plan, faults).filter(|(injection, _)| is_action(&injection.fault));
     let is_required = |(injection, _): (&Injection, _)| {
         RequiredEffect::from_fault(&injection.fault) == RequiredEffect::Some

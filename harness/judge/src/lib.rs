@@ -24,10 +24,12 @@ mod onset;
 mod outcomes;
 mod overlap;
 mod pairs;
+mod panics;
 mod performed;
 pub mod plan;
 mod points;
 mod postponed;
+mod properties;
 mod reason;
 pub mod recovery;
 mod renames;
@@ -51,7 +53,7 @@ mod unsupported;
 use danso_record::notes::Phase;
 use danso_record::{Finding, Judgement, Timeline};
 use danso_vocab::scenario::Scenario;
-use danso_vocab::{History, Plan, Verdict};
+use danso_vocab::{History, Plan, Verdict, Waiver};
 
 use self::case::Case;
 pub use self::late::earlier_looks;
@@ -69,11 +71,13 @@ pub struct Findings {
     pub last: Vec<Finding>,
     /// See [`earlier_looks`].
     pub earlier: Vec<Finding>,
+    /// What they may leave unchecked, besides what the plan waives.
+    pub waivers: Vec<Waiver>,
 }
 
 impl From<Vec<Finding>> for Findings {
     fn from(last: Vec<Finding>) -> Findings {
-        Findings { last, earlier: Vec::new() }
+        Findings { last, earlier: Vec::new(), waivers: Vec::new() }
     }
 }
 
@@ -86,7 +90,7 @@ pub fn judge(
     of_checkers: impl Into<Findings>,
     interrupted: Option<String>,
 ) -> Judgement {
-    let Findings { last: of_checkers, earlier } = of_checkers.into();
+    let Findings { last: of_checkers, earlier, waivers } = of_checkers.into();
     let liveness = plan.and_then(|plan| Liveness::new(history, plan));
     let timeline = &Timeline::new(history);
     let faults = plan.map(|plan| faults::reports(history, timeline, plan)).unwrap_or_default();
@@ -100,19 +104,21 @@ pub fn judge(
         interrupted: interrupted.as_deref(),
         earlier: &earlier,
         liveness: liveness.as_ref(),
+        more_waivers: &waivers,
     };
     let ruling = rules::apply(case, of_checkers.clone());
     let verdict = ruling.verdict();
     let is_valid_as_performed =
         verdict == Verdict::Unknown && performed::is_valid(case, of_checkers);
-    let Ruling { mut findings, doubts } = ruling;
+    let Ruling { mut findings, doubts, waived } = ruling;
     let mut faults: Vec<_> = faults.into_iter().map(|fault| fault.report).collect();
     roles::name(history, plan, &mut findings, &mut faults);
     let mut judgement = Judgement {
         verdict,
-        reason: reason(verdict, &findings),
+        reason: reason(verdict, &findings) + &reason::of_waivers(verdict, &waived),
         findings,
         doubts,
+        waived,
         is_valid_as_performed,
         faults,
         counts: history.counts().into_iter().map(|(f, counts)| (f.to_owned(), counts)).collect(),
@@ -148,6 +154,11 @@ pub fn add_pairs(history: &History, judgement: &mut Judgement) {
 pub fn advice(judgement: &Judgement) -> Option<&'static str> {
     if judgement.verdict != Verdict::Unknown {
         return None;
+    }
+    let mut undecided =
+        judgement.findings.iter().filter(|it| it.verdict == Verdict::Unknown).peekable();
+    if undecided.peek().is_some() && undecided.all(properties::is_unchecked) {
+        return Some("not everything was checked: make the change that the reason names");
     }
     let of_the_run = |f: &Finding| {
         let is_named = [coverage::NAME, recovery::NAME].contains(&&*f.checker)

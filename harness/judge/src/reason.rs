@@ -1,7 +1,7 @@
 //! The reason of a verdict.
 
 use danso_record::{Finding, Judgement, inert};
-use danso_vocab::Verdict;
+use danso_vocab::{Unchecked, Verdict};
 
 use crate::explanation::MAX_REASON;
 use crate::{recovery, system};
@@ -17,6 +17,16 @@ pub(crate) fn reason(verdict: Verdict, findings: &[Finding]) -> String {
         (finding.checker != recovery::NAME, !system::NAMES.contains(&&*finding.checker))
     });
     clearest.map(|finding| finding.reason.clone()).unwrap_or_default()
+}
+
+/// The end of the reason of a valid verdict.
+pub(crate) fn of_waivers(verdict: Verdict, waived: &[Unchecked]) -> String {
+    let mut names: Vec<_> = waived.iter().map(|unchecked| unchecked.property.name()).collect();
+    names.dedup();
+    if verdict != Verdict::Valid || names.is_empty() {
+        return String::new();
+    }
+    format!("; waived: {}", names.join(", "))
 }
 
 /// Makes the reason of an explained run describe the anomaly of its headline.

@@ -1,18 +1,19 @@
 //! The rules of the judge, in the order in which they apply. `docs/guarantees/verdicts.md` has the same table.
+//! [`properties`] comes last, since its doubts have different causes.
 
 use danso_record::Finding;
 use danso_record::judgement::Cause::{Evidence, Missed, System, Test};
 use danso_record::judgement::{Cause, Doubt};
 use danso_record::notes::FailedRehearsal;
-use danso_vocab::{Plan, Verdict};
+use danso_vocab::{Plan, Unchecked, Verdict};
 
 use self::Method::{Adds, Changes, Coverage, Examines, FinalGaps, Gaps, Retracts, RunGaps};
 use crate::case::Case;
 use crate::examined::Examined;
 use crate::{
     availability, closing, connections, coverage, crashes, effects, late, outcomes, pairs, points,
-    postponed, recovery, renames, requested, restarts, shared_mounts, syncs, system, tested,
-    unchanged, unchecked, unrecorded,
+    postponed, properties, recovery, renames, requested, restarts, shared_mounts, syncs, system,
+    tested, unchanged, unchecked, unrecorded,
 };
 
 /// How a rule works, and to what it applies.
@@ -84,6 +85,7 @@ fn missing_effects(case: Case<'_>, plan: &Plan) -> Vec<String> {
 pub(crate) struct Ruling {
     pub(crate) findings: Vec<Finding>,
     pub(crate) doubts: Vec<Doubt>,
+    pub(crate) waived: Vec<Unchecked>,
 }
 
 impl Ruling {
@@ -146,7 +148,9 @@ pub(crate) fn apply(case: Case<'_>, mut findings: Vec<Finding>) -> Ruling {
     }
     connections::mention_half_open(case, &mut findings);
     renames::mention(case, &mut findings);
-    Ruling { findings, doubts }
+    let mut ruling = Ruling { findings, doubts, waived: Vec::new() };
+    properties::judge(case, &mut ruling);
+    ruling
 }
 
 fn undecided(findings: &[Finding]) -> impl Iterator<Item = &Finding> {

@@ -65,12 +65,16 @@ pub(crate) fn good() -> Vec<Event> {
 }
 
 /// The judgement of a run whose load has no further calls, so that it need not resume. Its errors are outages.
-pub(crate) fn judged(mut events: Vec<Event>, plan: &Plan) -> Judgement {
+pub(crate) fn judged(events: Vec<Event>, plan: &Plan) -> Judgement {
+    checked_as(events, plan, Finding::valid("linearizable", "fine"))
+}
+
+pub(crate) fn checked_as(mut events: Vec<Event>, plan: &Plan, finding: Finding) -> Judgement {
     events.push(Event::Note(RunNote::LoadExhausted.note()));
     let timed = events.into_iter().enumerate().map(|(i, e)| (Time(i as u64 + 1), e));
     let outage = |op: Op<'_>| Marks::of_error(ErrorClass::Outage).when(!op.is_ok());
     let history = History::from_events(timed).unwrap().with_marks(outage);
-    judge(&history, Some(plan), OPS, vec![Finding::valid("linearizable", "fine")], None)
+    judge(&history, Some(plan), OPS, vec![finding], None)
 }
 
 /// A finding of each of these anomalies.

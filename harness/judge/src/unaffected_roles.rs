@@ -1,5 +1,5 @@
-//! The roles that never had a kind of fault that the test names. A short run draws few nodes, so it may
-//! never kill the database. That decides no verdict.
+//! The roles that never had a kind of fault that the test names. A short load has no time for each role's
+//! own outages. No run tries every fault, so that decides no verdict.
 
 use std::collections::BTreeSet;
 

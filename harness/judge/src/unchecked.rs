@@ -70,7 +70,7 @@ pub(crate) fn dropped_results(case: Case<'_>, _: &Plan) -> Vec<String> {
 }
 
 /// The times in which a fault was in force, or a node did not run.
-fn disturbances(case: Case<'_>) -> Vec<(Time, Time)> {
+pub(crate) fn disturbances(case: Case<'_>) -> Vec<(Time, Time)> {
     let end = case.history.end();
     let of_faults = case.begun().into_iter().map(|fault| {
         let is_forging = FORGING_FAULTS.contains(&&*fault.injection.fault.kind);

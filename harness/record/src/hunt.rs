@@ -5,11 +5,11 @@ mod calls;
 mod outages;
 mod points;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use danso_vocab::Verdict;
 use danso_vocab::evidence::CallRow;
+use danso_vocab::{Property, Unchecked, Verdict, Waiver};
 
 use crate::explanation::Explanation;
 use crate::{Symptom, inert};
@@ -70,6 +70,8 @@ pub struct Hunt {
     pub pairs: Vec<PairRuns>,
     /// The values of `hunt.exclude` in its tests.
     pub excluded: Vec<String>,
+    /// The values of `expect.waive` in the tests that have run.
+    pub waivers: BTreeSet<Waiver>,
     /// The administrative actions that succeeded in no run, each with its last error.
     pub failed_actions: BTreeMap<String, String>,
     /// The time of the runs of each strategy.
@@ -84,6 +86,15 @@ pub struct Hunt {
     pub known_bugs: Vec<KnownBug>,
     /// Which part of the hunt it is, if not the whole.
     pub shard: Option<crate::shard::Shard>,
+}
+
+/// Says that a hunt which `took` so long has tried none of its crash points, or none of its calls.
+pub fn untried_points(property: Property, took: Duration) -> Unchecked {
+    let what = if property == Property::Calls { "calls" } else { "crash points" };
+    let needed = (took.as_secs().max(10) * 3).next_multiple_of(10);
+    property.unchecked(format!(
+        "the hunt found {what}, but tried none of them: that needs about --budget {needed}s"
+    ))
 }
 
 /// A bug that a team tolerates, and whether it is still there.
@@ -332,9 +343,38 @@ impl Hunt {
             ("experiments not tried", self.untried_strategies.join(", ")),
             ("time for the rest", rest),
             ("excluded", self.excluded.join(", ")),
+            ("waived", Vec::from_iter(self.waivers.iter().map(Waiver::to_string)).join(", ")),
         ];
         lists.retain(|(_, names)| !names.is_empty());
         lists
+    }
+
+    /// Whether it has tried a crash point, and a call. What it has not found or has waived is left out.
+    pub fn tried_points(&self) -> BTreeMap<Property, bool> {
+        let (points, calls) = (&self.crash_points, &self.calls);
+        let kinds = [
+            (Property::CrashPoints, points.tried(), points.pending()),
+            (Property::Calls, calls.tried(), calls.untried_pairs()),
+        ];
+        let applying = kinds.into_iter().filter(|(property, tried, pending)| {
+            tried + pending > 0 && !self.waives(&untried_points(*property, self.took))
+        });
+        applying.map(|(property, tried, _)| (property, tried > 0)).collect()
+    }
+
+    /// What no run has checked, and no test waives. Points are judged only for all shards together.
+    pub fn unchecked(&self) -> Vec<Unchecked> {
+        let mut all: Vec<_> = crate::actions::unchecked(&self.failed_actions).collect();
+        all.retain(|unchecked| !self.waives(unchecked));
+        if self.shard.is_none() {
+            let untried = self.tried_points().into_iter().filter(|(_, is_tried)| !is_tried);
+            all.extend(untried.map(|(property, _)| untried_points(property, self.took)));
+        }
+        all
+    }
+
+    fn waives(&self, unchecked: &Unchecked) -> bool {
+        self.waivers.iter().any(|waiver| waiver.covers(unchecked))
     }
 
     /// The number of pairs that a run has completed.

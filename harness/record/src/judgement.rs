@@ -5,7 +5,7 @@ use std::fmt;
 
 use danso_vocab::history::Counts;
 use danso_vocab::results::FaultReport;
-use danso_vocab::{Anomaly, Finding, IsolationLevels, Name, Verdict};
+use danso_vocab::{Anomaly, Finding, IsolationLevels, Name, Unchecked, Verdict};
 use serde::{Deserialize, Serialize};
 
 use crate::explanation::Explanation;
@@ -21,6 +21,8 @@ pub struct Judgement {
     pub findings: Vec<Finding>,
     /// All that makes the verdict `unknown`, or would without the anomalies.
     pub doubts: Vec<Doubt>,
+    /// What was not checked, and what the test does without.
+    pub waived: Vec<Unchecked>,
     /// Whether an `unknown` run would be `valid` if its plan had asked only for the faults that took
     /// effect, or for the pairs that it had time for.
     pub is_valid_as_performed: bool,
@@ -71,6 +73,31 @@ impl fmt::Display for Expectation {
             Expectation::NotMet(text) => write!(out, "not met: {text}"),
         }
     }
+}
+
+/// What became of a property.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum PropertyStatus {
+    /// It was checked, and holds.
+    Held,
+    /// It has an anomaly.
+    Violated,
+    /// It makes the verdict `unknown`.
+    NotChecked,
+    /// It would, but the test does without it.
+    Waived,
+}
+
+/// A property of a test or a file.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct PropertyResult {
+    /// That of a checker, a rule, or a property that can be waived.
+    pub name: Name,
+    /// What became of it.
+    pub status: PropertyStatus,
+    /// The evidence, or why there is none.
+    pub reason: String,
 }
 
 /// What makes a run `unknown`, from the least serious. A hunt treats each differently.
@@ -148,6 +175,26 @@ impl Judgement {
             Some(format!("{}{rest}", own.because))
         });
         replaced.unwrap_or_else(|| self.reason.clone())
+    }
+
+    /// Its findings, and then what is waived.
+    pub fn properties(&self) -> Vec<PropertyResult> {
+        let of_findings = self.findings.iter().map(|finding| PropertyResult {
+            name: finding.checker.clone(),
+            status: match finding.verdict {
+                Verdict::Valid => PropertyStatus::Held,
+                Verdict::Unknown => PropertyStatus::NotChecked,
+                Verdict::Invalid => PropertyStatus::Violated,
+            },
+            reason: finding.reason.clone(),
+        });
+        let waived =
+            self.waived.chunk_by(|a, b| a.property == b.property).map(|all| PropertyResult {
+                name: all[0].property.name().into(),
+                status: PropertyStatus::Waived,
+                reason: crate::unchecked::described(all),
+            });
+        of_findings.chain(waived).collect()
     }
 
     /// The anomalies of all findings.

@@ -20,6 +20,7 @@
 //!
 //! The crate performs no I/O and reads no clock.
 
+pub mod actions;
 pub mod anomaly;
 mod anomaly_count;
 pub mod catalog;
@@ -46,6 +47,7 @@ mod symptom;
 pub mod template;
 pub mod timeline;
 pub mod trigger;
+pub mod unchecked;
 mod window;
 
 pub use anomaly_count::{AnomalyCount, reason_with_count};

@@ -1,6 +1,6 @@
 //! `results.json`: a [`Judgement`] as a file. `docs/reference/json.md` describes its fields.
 //!
-//! Some of them only repeat others for people and their tools: `explain`, `bit`, `only_applied`, the
+//! Some of them only repeat others for people and their tools: `properties`, `explain`, `bit`, `only_applied`, the
 //! kinds of lines, and the facts in `environment`. danso takes nothing from these.
 
 mod anomaly;
@@ -15,13 +15,13 @@ use danso_vocab::codec::ReadError;
 use danso_vocab::codec::json::{AsJson, FromJson};
 use danso_vocab::history::Counts;
 use danso_vocab::results::{FaultReport, FaultStatus};
-use danso_vocab::{FaultId, Finding, Name, NodeId, Time, Verdict};
+use danso_vocab::{FaultId, Finding, Name, NodeId, Time, Unchecked, Verdict};
 use serde::{Deserialize, Serialize};
 
 use self::anomaly::{StoredAnomaly, StoredDetails};
 use self::levels::StoredLevels;
 use crate::explanation::Explanation;
-use crate::judgement::{Doubt, Expectation, Judgement};
+use crate::judgement::{Doubt, Expectation, Judgement, PropertyResult};
 
 const FORMAT: u32 = 1;
 
@@ -58,6 +58,8 @@ struct Stored<V> {
     seed: Option<u64>,
     reproduce: String,
     interrupted: Option<String>,
+    #[serde(skip_deserializing)]
+    properties: Vec<PropertyResult>,
     checkers: Vec<StoredFinding<V>>,
     faults: Vec<StoredFault>,
     counts: BTreeMap<String, StoredCounts>,
@@ -104,6 +106,8 @@ struct StoredCounts {
 #[serde(expecting = "an object")]
 struct StoredJudgement {
     doubts: Vec<Doubt>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    waived: Vec<Unchecked>,
     valid_as_performed: bool,
     anomalies: Vec<StoredDetails>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -132,6 +136,7 @@ pub fn write(judgement: &Judgement) -> Vec<u8> {
         seed: judgement.seed,
         reproduce: judgement.reproduce.clone(),
         interrupted: judgement.interrupted.clone(),
+        properties: judgement.properties(),
         checkers: judgement.findings.iter().map(|it| store_finding(it, judgement)).collect(),
         faults: judgement.faults.iter().map(store_fault).collect(),
         counts: counts.collect(),
@@ -139,6 +144,7 @@ pub fn write(judgement: &Judgement) -> Vec<u8> {
         explanations: judgement.explanations.clone(),
         judgement: StoredJudgement {
             doubts: judgement.doubts.clone(),
+            waived: judgement.waived.clone(),
             valid_as_performed: judgement.is_valid_as_performed,
             anomalies: judgement.anomalies().map(anomaly::store_details).collect(),
             time_zero: judgement.time_zero.clone(),
@@ -209,6 +215,7 @@ pub fn read(bytes: &[u8]) -> Result<Judgement, ResultsError> {
             reason: finding.reason,
             anomalies: anomalies.collect::<Result<_, _>>()?,
             stats: finding.stats,
+            unchecked: Vec::new(),
         });
     }
     let verdict = load_verdict(&stored.verdict)?;
@@ -223,6 +230,7 @@ pub fn read(bytes: &[u8]) -> Result<Judgement, ResultsError> {
         reason: stored.reason,
         findings,
         doubts: stored.judgement.doubts,
+        waived: stored.judgement.waived,
         is_valid_as_performed: stored.judgement.valid_as_performed,
         explanations: stored.explanations,
         levels,

@@ -49,7 +49,7 @@ pub(crate) fn check_run(
             checkers::check(part, &own, budget).0
         })
     });
-    let findings = Findings { last: findings, earlier: earlier.unwrap_or_default() };
+    let findings = Findings { earlier: earlier.unwrap_or_default(), ..findings.into() };
     let mut judgement =
         danso_judge::judge(&loaded.history, plan, &workload.ops, findings, interrupted);
     calls::add_diagrams(loaded, &mut judgement);

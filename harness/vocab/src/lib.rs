@@ -10,6 +10,7 @@
 //! | [`history`] | every operation of a run, in columns, well formed by construction |
 //! | [`model`], [`checker`], [`live`], [`verdict`], [`isolation`] | how a history is checked |
 //! | [`anomaly`], [`evidence`], [`figure`] | a violation, and what shows it |
+//! | [`property`] | what was not checked, and what a test waives |
 //! | [`certificate`] | a verdict with its proof |
 //! | [`generator`], [`workload`] | how requests are generated |
 //! | [`fault`], [`plan`] | everything decided before a run |
@@ -41,6 +42,7 @@ pub mod live;
 pub mod model;
 pub mod plan;
 pub mod point;
+pub mod property;
 #[doc(hidden)]
 pub mod reading;
 pub mod results;
@@ -78,6 +80,7 @@ pub use model::{
     Access, AnyOf, DataFlow, Model, Nondeterministic, Parts, RegisterAccess, Ret, Unit,
 };
 pub use plan::Plan;
+pub use property::{Property, Unchecked, Waiver};
 pub use rng::Rng;
 pub use time::Time;
 pub use timestamp::Timestamp;

@@ -5,7 +5,7 @@ use std::fmt;
 
 use strum::IntoStaticStr;
 
-use crate::{Anomaly, Name};
+use crate::{Anomaly, Name, Unchecked};
 
 /// The verdict. Ordered, so that merging is `max`; unknown is never success.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, PartialOrd, Ord, IntoStaticStr)]
@@ -52,6 +52,8 @@ pub struct Finding {
     pub anomalies: Vec<Anomaly>,
     /// Statistics of the check.
     pub stats: BTreeMap<Name, u64>,
+    /// What its verdict does not cover. The judge makes a finding of each such property.
+    pub unchecked: Vec<Unchecked>,
 }
 
 impl Finding {
@@ -97,6 +99,7 @@ impl Finding {
             reason: reason.into(),
             anomalies: Vec::new(),
             stats: BTreeMap::new(),
+            unchecked: Vec::new(),
         }
     }
 }

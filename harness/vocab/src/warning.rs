@@ -1,5 +1,6 @@
 //! Warnings: problems of a run that do not decide its verdict, but that its user must know. They
-//! are notes of the history, so every later report of the run has them too.
+//! are notes of the history, so every later report of the run has them too. What could hide a
+//! violation is [`Unchecked`](crate::Unchecked) instead.
 
 use crate::{History, Note};
 

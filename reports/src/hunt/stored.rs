@@ -1,6 +1,6 @@
 //! hunt.json.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use danso_record::Symptom;
 use danso_record::explanation::Explanation;
@@ -8,6 +8,7 @@ use danso_record::hunt::{
     Condition, CrashPoints, Found, Hunt, KnownBug, PairRuns, Undecided, UnsyncedWrites,
 };
 use danso_vocab::codec::FORMAT;
+use danso_vocab::{Property, Waiver};
 use serde::{Deserialize, Serialize};
 
 #[derive(Serialize)]
@@ -31,6 +32,8 @@ struct StoredHunt<'a> {
     outages: Vec<StoredOutage<'a>>,
     pairs: &'a [PairRuns],
     excluded: &'a [String],
+    waived: &'a BTreeSet<Waiver>,
+    tried_points: BTreeMap<Property, bool>,
     failed_actions: &'a BTreeMap<String, String>,
     strategies_ms: BTreeMap<&'a str, u128>,
     tried_faults: &'a BTreeMap<String, u32>,
@@ -170,6 +173,8 @@ pub fn write(hunt: &Hunt) -> Vec<u8> {
         outages: outages.collect(),
         pairs: &hunt.pairs,
         excluded: &hunt.excluded,
+        waived: &hunt.waivers,
+        tried_points: hunt.tried_points(),
         failed_actions: &hunt.failed_actions,
         strategies_ms: hunt
             .strategies
@@ -206,6 +211,8 @@ pub struct HuntResult {
     pub found: Vec<FoundResult>,
     #[serde(default)]
     pub known: Vec<KnownBug>,
+    #[serde(default)]
+    pub tried_points: BTreeMap<Property, bool>,
     pub shard: Option<danso_record::shard::Shard>,
 }
 

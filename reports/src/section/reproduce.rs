@@ -108,6 +108,7 @@ fn checks(plan: &Plan) -> BTreeMap<String, Value> {
     all.extend((!logs_lack.is_empty()).then(|| ("expect.logs-lack".to_owned(), logs_lack.into())));
     all.extend(assertions.then(|| ("expect.assertions".to_owned(), true.into())));
     all.extend(refusals.map(|refusals| ("expect.refusals".to_owned(), refusals.into())));
+    all.extend(plan.inspection.written_waivers().map(|all| ("expect.waive".to_owned(), all)));
     all
 }
 

@@ -55,7 +55,11 @@ pub(super) fn checker(
     let (ignored, unordered) =
         (of_reads("ignore", &config.ignore)?, of_reads("unordered", &config.unordered)?);
     let reads: BTreeSet<_> = reads.map(|(name, _)| name.clone()).collect();
-    Ok(Some(Documents { reads, compared, ignored, unordered, edits }))
+    let unique = values
+        .iter()
+        .filter(|(name, value)| !edits.contains_key(**name) && !value.unique_parts().is_empty());
+    let undeclared = unique.map(|(name, _)| (*name).to_owned()).collect();
+    Ok(Some(Documents { reads, compared, ignored, unordered, edits, undeclared }))
 }
 
 /// Where the value of an operation with `occurs` has unique texts.

@@ -33,7 +33,7 @@ use danso_vocab::driver::{Driver, SecondStart, TracedCall};
 use danso_vocab::point::Point;
 use danso_vocab::scenario::{Pair, PairReport, pair_name};
 use danso_vocab::words::counted;
-use danso_vocab::{Rng, WorkerInfo, warning};
+use danso_vocab::{Property, Rng, WorkerInfo, warning};
 
 use self::cases::{Action, Case};
 use self::holds::{Hold, Holds};
@@ -158,7 +158,7 @@ struct Pairs<'a> {
     /// The pairs with an anomaly.
     anomalous: Vec<PairWork>,
     /// The writing calls that trials made more often than any serial order, in words.
-    repeated_writes: Vec<String>,
+    repeated_writes: Vec<(Point, String)>,
     list: &'a PairList,
     rng: Rng,
 }
@@ -387,11 +387,18 @@ impl Pairs<'_> {
 
     fn warn(&mut self) {
         let Some(test) = &self.definition.serial else { return };
-        let mut warnings = test.warnings(&self.observations.all);
-        if !self.repeated_writes.is_empty() {
-            warnings.push(format!("trials made a writing call more often than any serial order; if that matters, let {} return its effect: {}", test.closing_reads.join(" or "), self.repeated_writes.join("; ")));
+        for text in test.warnings(&self.observations.all) {
+            self.scenarios.driver.note(warning::note(&text));
         }
-        warnings.iter().for_each(|text| self.scenarios.driver.note(warning::note(text)));
+        for (point, trials) in &self.repeated_writes {
+            let reads = test.closing_reads.join(" or ");
+            let reason = format!(
+                "{trials} made this call more often than any serial order: let {reads} return its effect"
+            );
+            self.scenarios
+                .driver
+                .note(Property::RepeatedCalls.unchecked(reason).of(point.to_string()).note());
+        }
     }
 
     /// Judges the pairs whose objects are stable. Each gets its report, or more runs.
@@ -432,7 +439,7 @@ impl Pairs<'_> {
         if !has_impossible_state {
             for (point, trials) in std::mem::take(&mut work.repeated_writes) {
                 let (trials, pair) = (counted(trials, "trial"), pair_name(&work.report.pair));
-                self.repeated_writes.push(format!("`{point}` in {trials} of {pair}"));
+                self.repeated_writes.push((point, format!("{trials} of {pair}")));
             }
         }
         self.anomalous.extend(anomaly.map(|_| work));

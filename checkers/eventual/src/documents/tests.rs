@@ -45,6 +45,7 @@ fn checker(declares: bool) -> Documents {
         reads: read,
         ignored: ["read.node".to_owned()].into(),
         unordered: ["read.tags".to_owned()].into(),
+        undeclared: if declares { BTreeSet::new() } else { ["add".to_owned()].into() },
         edits: if declares {
             [edit("add", true), edit("tag", false)].into()
         } else {
@@ -85,7 +86,12 @@ fn values_occur_only_as_a_whole() {
 #[test]
 fn what_was_not_tested_is_never_valid() {
     let add = [("add", "todo-1", "ok")];
-    expect(&finding(false, &add, &["[1]", "[1]"]), "valid", "lost edits were not checked");
+    let unchecked =
+        |finding: Finding| Vec::from_iter(finding.unchecked.iter().map(|it| it.property));
+    assert_eq!(unchecked(finding(false, &add, &["[1]", "[1]"])), [Property::LostEdits]);
+    let unanswered = [("add", "todo-1", "info")];
+    assert_eq!(unchecked(finding(true, &unanswered, &["[1]", "[1]"])), [Property::LostEdits]);
+    assert_eq!(unchecked(finding(true, &add, &[r#"["todo-1"]"#; 2])), []);
     expect(&finding(false, &add, &["{}", r#"{"node": 2}"#]), "unknown", "no read shows a change");
     expect(&finding(false, &add, &["[1]"]), "unknown", "clients read only one node");
     expect(&finding(true, &add, &[r#"["todo-1"]"#]), "valid", "compared with no other");

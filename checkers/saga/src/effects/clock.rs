@@ -280,6 +280,18 @@ impl Clock {
         }
     }
 
+    /// What would show the order, as the end of a sentence. A defect has its own advice.
+    pub(crate) fn order_advice(&self) -> &'static str {
+        match self.defect {
+            _ if self.is_empty() => {
+                "; record the time of each effect, and name its field in `effect.at`"
+            }
+            Some(_) => "",
+            None if self.skew > 0 => "; lower max-skew if the clocks allow it",
+            None => "; record finer timestamps",
+        }
+    }
+
     /// A timestamp for people.
     pub(crate) fn show(&self, time: i128) -> String {
         match u64::try_from(time) {

@@ -5,7 +5,9 @@ use danso_checkers_common::index::Row;
 use danso_checkers_common::known::{Fit, KnownOps};
 use danso_checkers_common::marks;
 use danso_checkers_common::spec::{Spec, whole};
-use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, ParamSpec, UnknownCause};
+use danso_vocab::{
+    Anomaly, Checker, Finding, History, Limits, Op, ParamSpec, Property, UnknownCause,
+};
 
 use super::definition::Definition;
 use super::evidence::SagaEvidence;
@@ -75,7 +77,7 @@ impl Sagas {
             Ok(stats) => stats,
             Err(why) => return Finding::unknown(name, why),
         };
-        let (mut tally, unchecked) = (std::mem::take(&mut stats.tally), &stats.unchecked);
+        let mut tally = std::mem::take(&mut stats.tally);
         for rewritten in &evidence.rewritten {
             tally.add("journal-rewritten", || journal_rewritten(history, rewritten));
         }
@@ -100,16 +102,19 @@ impl Sagas {
         } else if stats.settled == 0 {
             Finding::unknown(name, "no saga is known to have ended, so nothing could be judged")
         } else {
-            let none =
-                if stats.compensations == 0 { ", so compensation was not tested" } else { "" };
             Finding::valid(
                 name,
                 format!(
-                    "{} sagas committed and {} were compensated, with {} compensations{none}{unchecked}",
+                    "{} sagas committed and {} were compensated, with {} compensations",
                     stats.committed, stats.aborted, stats.compensations
                 ),
             )
         };
+        finding.unchecked = stats.unchecked.properties();
+        if stats.compensations == 0 && stats.settled > 0 {
+            let why = "no saga compensated a step: run for longer, so that some orders fail";
+            finding.unchecked.push(Property::Compensation.unchecked(why));
+        }
         for (name, value) in [
             ("sagas", sagas as u64),
             ("committed", stats.committed),
@@ -119,8 +124,8 @@ impl Sagas {
             ("entries", (evidence.effects.saga.len() + evidence.decisions.saga.len()) as u64),
             ("compensations", stats.compensations),
             ("null-compensations", stats.null_compensations),
-            ("unordered-steps", stats.unordered[0]),
-            ("unordered-compensations", stats.unordered[1]),
+            ("unordered-steps", stats.orders.unknown[0]),
+            ("unordered-compensations", stats.orders.unknown[1]),
             ("dirty-reads", dirty),
             ("states", evidence.states.len() as u64),
         ] {

@@ -1,13 +1,14 @@
 //! [`Unchecked`]: what a valid verdict does not cover, because the evidence is missing.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
 
+use danso_vocab::Property;
 use danso_vocab::words::joined;
 
 use super::timestamps::Timestamps;
+use crate::judge::verdict::Orders;
 
-/// Prints as the end of a sentence.
+/// See the [module](self).
 #[derive(Default)]
 pub(super) struct Unchecked {
     orders: Option<String>,
@@ -18,23 +19,14 @@ pub(super) struct Unchecked {
 }
 
 impl Unchecked {
-    /// Adds the sagas whose events have no known order.
-    pub(super) fn orders(&mut self, [steps, compensations]: [u64; 2], timestamps: &Timestamps) {
-        let sagas = |count: u64| format!("{count} saga{}", if count == 1 { "" } else { "s" });
-        let what = match (compensations, steps) {
-            (0, 0) => return,
-            (0, steps) => format!("steps was not checked in {}", sagas(steps)),
-            (count, 0) => format!("compensations was not checked in {}", sagas(count)),
-            (count, steps) => format!(
-                "compensations was not checked in {}, nor that of steps in {steps}",
-                sagas(count)
-            ),
-        };
+    /// Adds an order that no saga shows.
+    pub(super) fn orders(&mut self, orders: Orders, timestamps: &Timestamps) {
+        let Some(what) = orders.described().filter(|_| orders.is_unchecked()) else { return };
         let why = match &timestamps.unusable {
             Some(why) => format!("timestamps (`at`) were not used, since {why}"),
             None => "journal entries need distinct timestamps (`at`), or `after` and `done`".into(),
         };
-        self.orders = Some(format!("the order of {what}: {why}"));
+        self.orders = Some(format!("{what}: {why}"));
     }
 
     /// Adds a field that a place lacks: `the state of payment`.
@@ -50,28 +42,27 @@ impl Unchecked {
             self.unread.push(service.to_owned());
         }
     }
-}
 
-impl fmt::Display for Unchecked {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if let Some(orders) = &self.orders {
-            write!(out, "; {orders}")?;
-        }
+    /// The properties that this leaves unchecked.
+    pub(super) fn properties(&self) -> Vec<danso_vocab::Unchecked> {
+        let mut all =
+            Vec::from_iter(self.orders.as_ref().map(|why| Property::SagaOrder.unchecked(why)));
         let lacks = |(place, fields): (&String, &BTreeSet<String>)| {
             format!("{} in {place}", joined(fields.iter().map(|it| format!("`{it}`")), "and"))
         };
         if !self.fields.is_empty() {
-            let all: Vec<String> = self.fields.iter().map(lacks).collect();
-            let why = "fields are missing or have another type";
-            write!(out, "; some amounts were not checked, since {why}: {}", all.join(", "))?;
+            let fields: Vec<String> = self.fields.iter().map(lacks).collect();
+            all.push(Property::SagaAmounts.unchecked(format!(
+                "some amounts were not checked, since fields are missing or have another type: {}",
+                fields.join(", ")
+            )));
         }
         if !self.unread.is_empty() {
-            let services = joined(&self.unread, "and");
-            write!(
-                out,
-                "; conservation was not checked for {services}, since no `state` was read"
-            )?;
+            all.push(Property::SagaAmounts.unchecked(format!(
+                "conservation was not checked for {}, since no `state` was read",
+                joined(&self.unread, "and")
+            )));
         }
-        Ok(())
+        all
     }
 }

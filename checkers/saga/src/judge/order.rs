@@ -38,6 +38,8 @@ pub(crate) struct Order<'a> {
     pub(crate) is_cyclic: bool,
     /// Whether the order of some steps is unknown, and that of some compensations.
     pub(crate) unknown: [bool; 2],
+    /// Whether that of some is known.
+    pub(crate) known: [bool; 2],
 }
 
 /// The name of the anomaly if this rule, that `first` comes first, is violated.
@@ -113,8 +115,10 @@ impl<'a> Case<'a> {
                 graph.0[i] |= 1 << j;
                 if observed[j] & 1 << i != 0 {
                     order.reversals.push(Reversal { first, second, rule });
-                } else if observed[i] & 1 << j == 0 && rule != Edge::Decision {
-                    order.unknown[usize::from(rule != Edge::ProgramOrder)] = true;
+                } else if rule != Edge::Decision {
+                    let is_observed = observed[i] & 1 << j != 0;
+                    let side = usize::from(rule != Edge::ProgramOrder);
+                    if is_observed { order.known[side] = true } else { order.unknown[side] = true }
                 }
             }
         }

@@ -52,9 +52,10 @@ impl<'a> Audit<'a> {
             if quantity.needs_state()
                 && let Err(why) = check_states(self.table, quantity, net, evidence, totals)
             {
-                totals
-                    .remarks
-                    .note(format!("the conservation of {} was not checked: {why}", quantity.name));
+                totals.remarks.unchecked_amounts(format!(
+                    "the conservation of {} was not checked: {why}",
+                    quantity.name
+                ));
             }
         }
     }
@@ -108,7 +109,10 @@ pub(crate) fn note_missing(case: &Case<'_>, remarks: &mut Remarks) {
             let moved = &effect.moves[q];
             if moved.amount.is_none() || moved.object.is_none() {
                 let why = lacks(case.table, quantity, effect.action, moved);
-                remarks.note(format!("some amounts of {} were not compared: {why}", quantity.name));
+                remarks.unchecked_amounts(format!(
+                    "some amounts of {} were not compared: {why}",
+                    quantity.name
+                ));
             }
         }
     }

@@ -31,6 +31,8 @@ pub(crate) struct Ruling {
     pub(crate) doubt: Option<String>,
     /// Whether the order of some steps is unknown, and that of some compensations.
     pub(crate) unordered: [bool; 2],
+    /// Whether that of some is known.
+    pub(crate) ordered: [bool; 2],
     /// The failed steps, and the failed compensations, that it must not have had.
     pub(crate) unproven: [u32; 2],
 }
@@ -44,6 +46,7 @@ impl Ruling {
         self.doubt = self.doubt.take().or(part.doubt);
         for side in 0..2 {
             self.unordered[side] |= part.unordered[side];
+            self.ordered[side] |= part.ordered[side];
             self.unproven[side] |= part.unproven[side];
         }
     }
@@ -268,7 +271,7 @@ impl Rules<'_> {
 
     fn order(&mut self) {
         let order = self.case.order();
-        self.ruling.unordered = order.unknown;
+        (self.ruling.unordered, self.ruling.ordered) = (order.unknown, order.known);
         let is_late = |it: &Violation| matches!(it.mark, Mark::Late(..) | Mark::Repeated(..));
         if order.is_cyclic && !self.ruling.violations.iter().any(is_late) {
             self.cycle();

@@ -10,7 +10,7 @@ use super::rules::Ruling;
 use crate::effects::log::{Attempt, Effect};
 
 /// What decides the matter.
-const ADVICE: &str = "set rows = \"effects\" in [saga] if a row records a real effect, or \
+pub(super) const ADVICE: &str = "set rows = \"effects\" in [saga] if a row records a real effect, or \
                                  rows = \"requests\" if it may have changed nothing";
 
 /// The number of such compensations of a saga. One that moves a conserved amount leaves the saga

@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 
 use danso_checkers_common::brief::brief;
-use danso_vocab::Finding;
 use danso_vocab::words::{counted, joined};
+use danso_vocab::{Finding, Property, Unchecked};
 
 use crate::effects::log::Log;
 use crate::judge::tally::AnomalyTally;
-use crate::table::SagaTable;
+use crate::judge::unmatched;
+use crate::table::{Action, SagaTable};
 
 /// The number of names or doubts that a reason lists.
 const MAX_LISTED: usize = 4;
@@ -18,10 +19,21 @@ const MAX_LISTED: usize = 4;
 pub(crate) struct Remarks {
     /// These keep the verdict from being valid.
     pub(crate) doubts: Vec<String>,
+    /// These do too, unless the test waives them.
+    pub(crate) unchecked: Vec<Unchecked>,
+    /// What was counted, and how the evidence was read.
     pub(crate) notes: Vec<String>,
 }
 
 impl Remarks {
+    /// Adds a reason why some amounts were not compared.
+    pub(crate) fn unchecked_amounts(&mut self, reason: String) {
+        let unchecked = Property::SagaAmounts.unchecked(reason);
+        if !self.unchecked.contains(&unchecked) {
+            self.unchecked.push(unchecked);
+        }
+    }
+
     pub(crate) fn note(&mut self, note: String) {
         if !self.notes.contains(&note) {
             self.notes.push(note);
@@ -54,6 +66,36 @@ impl std::fmt::Display for Sagas {
     }
 }
 
+/// What is known about the order of steps, and about that of compensations.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Orders {
+    /// The number of sagas in which a part of it is unknown.
+    pub(crate) unknown: [u64; 2],
+    /// Whether some saga shows all of it.
+    pub(crate) is_checked: [bool; 2],
+}
+
+impl Orders {
+    /// Whether an order is unknown in every saga that has one. Otherwise the others are a sample.
+    pub(crate) fn is_unchecked(self) -> bool {
+        self.unknown
+            .into_iter()
+            .zip(self.is_checked)
+            .any(|(unknown, is_checked)| unknown > 0 && !is_checked)
+    }
+
+    /// In how many sagas some order is unknown, if in any.
+    pub(crate) fn described(self) -> Option<String> {
+        let sides = ["steps", "compensations"].iter().zip(self.unknown).rev();
+        let unknown = sides.filter(|(_, count)| *count > 0);
+        let unknown: Vec<_> = unknown
+            .map(|(what, count)| format!("of {what} in {}", counted(count, "saga")))
+            .collect();
+        (!unknown.is_empty())
+            .then(|| format!("the order {} was not checked", joined(unknown, "and")))
+    }
+}
+
 /// The results of all sagas.
 #[derive(Default)]
 pub(crate) struct Totals {
@@ -74,10 +116,10 @@ pub(crate) struct Totals {
     pub(crate) cut: Sagas,
     /// Sagas that the run did not start.
     pub(crate) foreign: Sagas,
-    /// Sagas with a failed step that was not compensated, and complete ones with a failed compensation.
-    pub(crate) unproven: [Sagas; 2],
-    /// Sagas in which the order of some steps is unknown, and that of some compensations.
-    pub(crate) unordered: [u64; 2],
+    /// By the action: sagas in which it failed and was not compensated, or failed to compensate a
+    /// committed step.
+    pub(crate) unproven: BTreeMap<Action, Sagas>,
+    pub(crate) orders: Orders,
     /// The sagas that could not be judged, by the reason.
     pub(crate) undecided: BTreeMap<String, Sagas>,
 }
@@ -89,11 +131,15 @@ impl Totals {
             self.undecided.iter().map(|(why, sagas)| format!("{sagas} cannot be judged: {why}"));
         let mut doubts = self.remarks.doubts.clone();
         doubts.extend(undecided.take(MAX_LISTED));
-        match self.unchecked_order(table, log) {
+        let mut unchecked = self.unchecked(table, log);
+        if let Some(order) = self.orders.described() {
+            let why = format!("{order}: {}", log.clock.why_unordered(table));
             // The timestamps that were not used may show an anomaly.
-            Some(order) if log.clock.is_distrusted() => doubts.push(order),
-            Some(order) => notes.insert(0, order),
-            None => {}
+            if self.orders.is_unchecked() || log.clock.is_distrusted() {
+                unchecked.push(Property::SagaOrder.unchecked(why + log.clock.order_advice()));
+            } else {
+                notes.insert(0, why);
+            }
         }
         let counts: Vec<(&str, u64)> = self.tally.counts().collect();
         let mut finding = if !counts.is_empty() {
@@ -116,10 +162,8 @@ impl Totals {
                 format!("no saga is known to have ended, so nothing could be judged{advice}"),
             )
         } else {
-            let none =
-                if self.compensations == 0 { ", so compensation was not tested" } else { "" };
             let reason = format!(
-                "{} committed and {} aborted, with {}{none}",
+                "{} committed and {} aborted, with {}",
                 counted(self.committed, "saga"),
                 self.aborted,
                 counted(self.compensations, "compensation")
@@ -127,6 +171,7 @@ impl Totals {
             Finding::valid(name, reason)
         };
         finding.reason.extend(notes.iter().map(|note| format!("; {note}")));
+        finding.unchecked = unchecked;
         for (name, value) in [
             ("sagas", log.sagas.len() as u64),
             ("committed", self.committed),
@@ -136,8 +181,8 @@ impl Totals {
             ("entries", log.effects.len() as u64),
             ("compensations", self.compensations),
             ("null-compensations", self.null_compensations),
-            ("unordered-steps", self.unordered[0]),
-            ("unordered-compensations", self.unordered[1]),
+            ("unordered-steps", self.orders.unknown[0]),
+            ("unordered-compensations", self.orders.unknown[1]),
         ] {
             finding.stats.insert(name.into(), value);
         }
@@ -147,18 +192,32 @@ impl Totals {
         finding
     }
 
-    /// In how many sagas some order is unknown, and why.
-    fn unchecked_order(&self, table: &SagaTable, log: &Log) -> Option<String> {
-        let unordered = ["steps", "compensations"].iter().zip(self.unordered).rev();
-        let unordered = unordered.filter(|(_, count)| *count > 0);
-        let unordered: Vec<_> = unordered
-            .map(|(what, count)| format!("of {what} in {}", counted(count, "saga")))
-            .collect();
-        if unordered.is_empty() {
-            return None;
+    /// What the evidence does not show, apart from the order.
+    fn unchecked(&self, table: &SagaTable, log: &Log) -> Vec<Unchecked> {
+        let mut all = self.remarks.unchecked.clone();
+        let has_compensations = table.steps.iter().any(|step| step.undo.is_some());
+        if has_compensations && self.compensations == 0 && self.committed + self.aborted > 0 {
+            all.push(Property::Compensation.unchecked(
+                "no saga compensated a step: let saga.start make some sagas fail after their first \
+                 step, as with { one-of = [\"\", \"sold-out\"] } in a field that your system obeys",
+            ));
         }
-        let why = log.clock.why_unordered(table);
-        Some(format!("the order {} was not checked: {why}", joined(unordered, "and")))
+        if self.unmatched > 0 {
+            let count = counted(self.unmatched, "compensation");
+            let reason = format!("{count} had no step: {}", unmatched::ADVICE);
+            all.push(Property::OrphanCompensations.unchecked(reason));
+        }
+        for (action, sagas) in &self.unproven {
+            let harm = if action.is_undo {
+                "may have reverted a committed step"
+            } else {
+                "was not compensated, and may have taken effect"
+            };
+            let reason =
+                format!("a failed attempt of {sagas} {harm}{}", log.refusal_advice(table, *action));
+            all.push(Property::FailedAttempts.unchecked(reason).of(table.name(*action)));
+        }
+        all
     }
 
     fn notes(&self, table: &SagaTable, log: &Log) -> Vec<String> {
@@ -172,23 +231,11 @@ impl Totals {
             (&self.cut, "left out ", " that the window may have cut"),
             (&self.without_outcome, "no outcome is known for ", ", judged by effects alone"),
             (&self.without_effect, "there is neither an outcome nor an effect of ", ""),
-            (
-                &self.unproven[0],
-                "a failed step of ",
-                " was not compensated, and may have taken effect",
-            ),
-            (&self.unproven[1], "a failed compensation of ", " may have reverted a committed step"),
             (&self.foreign, "ignored ", " that this run did not start"),
         ] {
             if sagas.count > 0 {
                 notes.push(format!("{before}{sagas}{after}"));
             }
-        }
-        if self.unmatched > 0 {
-            let count = counted(self.unmatched, "compensation");
-            notes.push(format!(
-                "{count} had no step, which rows = \"effects\" in [saga] would forbid"
-            ));
         }
         notes.extend(self.remarks.notes.iter().cloned());
         if !log.ignored.is_empty() {

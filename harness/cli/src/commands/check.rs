@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueEnum};
 use danso_checkers::linearizable::Algorithm;
+use danso_judge::Findings;
 use danso_record::judgement::Doubt;
 use danso_record::{Judgement, inert};
 use danso_runner::check::budget::Budget;
@@ -19,7 +20,7 @@ use danso_runner::check::{
 use danso_runner::common::error::usage;
 use danso_runner::common::shell;
 use danso_vocab::words::counted;
-use danso_vocab::{Finding, History, Op, Value, Verdict, codec};
+use danso_vocab::{Finding, History, Op, Value, Verdict, Waiver, codec};
 use serde_json::json;
 
 use self::elle::ElleArgs;
@@ -45,6 +46,10 @@ pub(crate) struct CheckArgs {
     /// The algorithm. `auto` uses a polynomial procedure if one applies, otherwise the search.
     #[arg(long, value_enum, default_value = "auto")]
     algorithm: AlgorithmArg,
+    /// Accept that this property cannot be checked, as `expect.waive` does in a test file. A
+    /// violation still counts.
+    #[arg(long, value_name = "PROPERTY")]
+    waive: Vec<Waiver>,
     /// Print results as JSON.
     #[arg(long)]
     json: bool,
@@ -166,7 +171,7 @@ fn check_one(
     let is_open = selected.as_ref().is_some_and(SelectedChecker::lacks_initial);
     apply_model_options(&mut loaded, selected.as_mut(), args)?;
     let decide = |loaded: &Loaded| match (&selected, &loaded.plan) {
-        (Some(selected), _) => judge_by_model(loaded, selected, args.algorithm.into(), budget),
+        (Some(selected), _) => judge_by_model(loaded, selected, args, budget),
         (None, Some(_)) => recheck_run(loaded, budget, Trust::from_flag(args.trust)),
         (None, None) => {
             Err(usage(format!("{}: {}", loaded.name, model::missing_model(&loaded.history))))
@@ -177,7 +182,7 @@ fn check_one(
         Some(judgement) => Ok(judgement),
         None if !saga.is_empty() => {
             let (findings, _) = checkers::check(&loaded.history, &saga, budget);
-            Ok(judge_findings(&loaded, findings))
+            Ok(judge_findings(&loaded, findings, args))
         }
         None => order::decide(&mut loaded, budget, verdict, decide),
     });
@@ -216,7 +221,7 @@ fn check_one(
     Ok((exit, stored))
 }
 
-/// Gives the selected model its initial value, or else the plan of a run its changed parameters.
+/// Gives the selected model its initial value, or else the plan of a run its waivers and changed parameters.
 fn apply_model_options(
     loaded: &mut Loaded,
     selected: Option<&mut SelectedChecker>,
@@ -236,6 +241,7 @@ fn apply_model_options(
             let why = "--initial has no effect without --model: the workload of a run has its own";
             loaded.notices.push(why.to_owned());
         }
+        plan.inspection.waivers.extend_from_slice(&args.waive);
         change_params(plan, &args.select.options())?;
     }
     Ok(())
@@ -244,11 +250,11 @@ fn apply_model_options(
 fn judge_by_model(
     loaded: &Loaded,
     selected: &SelectedChecker,
-    algorithm: Algorithm,
+    args: &CheckArgs,
     budget: &Budget,
 ) -> anyhow::Result<Judgement> {
     let mut checker = selected.checker()?;
-    checker.decide_by(algorithm);
+    checker.decide_by(args.algorithm.into());
     let all = created::checkers(loaded, checker.into_checker())?;
     let (mut findings, mut levels) = checkers::check(&loaded.history, &all, budget);
     if !selected.is_program() {
@@ -261,10 +267,11 @@ fn judge_by_model(
             levels.remove(&finding.checker);
         }
     }
-    Ok(Judgement { levels, ..judge_findings(loaded, findings) })
+    Ok(Judgement { levels, ..judge_findings(loaded, findings, args) })
 }
 
-fn judge_findings(loaded: &Loaded, findings: Vec<Finding>) -> Judgement {
+fn judge_findings(loaded: &Loaded, findings: Vec<Finding>, args: &CheckArgs) -> Judgement {
+    let findings = Findings { waivers: args.waive.clone(), ..findings.into() };
     danso_judge::judge(&loaded.history, loaded.plan.as_ref(), &[], findings, None)
 }
 

@@ -108,15 +108,6 @@ pub(crate) fn summary(hunt: &Hunt, root: &Path) {
             &inert_line(&format!("{}: {}", bug.test, bug.described()), MAX_REASON_CHARS),
         );
     }
-    for (name, error) in &hunt.failed_actions {
-        summary.add(
-            "warning",
-            &inert_line(
-                &format!("the action {name} succeeded in no run: {error}"),
-                MAX_REASON_CHARS,
-            ),
-        );
-    }
     summary.add("verdict", hunt.verdict.word());
     summary.add("reason", &inert_line(&hunt.reason, 2 * MAX_REASON_CHARS));
     summary.add("reproduce", &hunt.reproduce);

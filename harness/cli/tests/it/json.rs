@@ -291,6 +291,7 @@ fn a_hunt_prints_what_it_found() {
         "undecided[]",
         "pairs[]",
         "tried_faults.",
+        "tried_points.",
         "known[]",
         "shard",
         "found[].explanation.pair",

@@ -99,7 +99,7 @@ impl Leaders {
         lock(&self.0).led.iter().copied().find(|node| among.contains(node))
     }
 
-    /// A warning, if nodes were probed and none ever said that it leads.
+    /// What to report if nodes were probed and none ever said that it leads.
     pub(crate) fn warning(&self) -> Option<String> {
         let state = lock(&self.0);
         if state.slowest.is_some() || state.answers.is_empty() {

@@ -12,13 +12,20 @@ use std::time::SystemTime;
 use danso_sandbox::clock::skipping;
 use danso_sandbox::container::root;
 use danso_sandbox::task::lock;
-use danso_sandbox::written::{self, ClosedFiles};
-use danso_vocab::NodeId;
+use danso_sandbox::written::{self, ClosedFiles, Written};
+use danso_vocab::{NodeId, Note, Property, warning};
 
 use super::Cluster;
 
 /// The entries of a node's folder that danso creates, without numbers and extensions.
 const PROVIDED: [&str; 7] = ["assertions", "clock", "conf", "data", "disk", "stderr", "stdout"];
+
+/// The most files outside the disks that are recorded by name.
+const MAX_OUTSIDE: usize = 1_000;
+const OUTSIDE: &str = "written outside of {data}, where disk faults do not reach; move data to {data}, or \
+                       add its folder to `volumes`";
+const NOTHING_WRITTEN: &str = "no node wrote to {data} or a volume during the load, so no fault tested \
+                               durability; if the system keeps data in files, move them there";
 
 /// See the [module](self).
 #[derive(Default)]
@@ -77,7 +84,7 @@ impl Cluster {
         lock(&self.writes).affected.insert(node);
         let outside = self.wrote_to_disk(node, since).and_then(|on_disk| match on_disk {
             true => Ok(None),
-            false => self.largest_outside(node, since),
+            false => Ok(self.outside(node, since)?.into_iter().max().map(|(_, path)| path)),
         });
         let name = self.roles.label(node);
         Some(match outside.transpose()? {
@@ -90,39 +97,43 @@ impl Cluster {
         })
     }
 
-    /// Warnings about the data that the faults of the run may have missed.
-    pub(crate) fn data_warnings(&self) -> Vec<String> {
+    /// Notes about the data that the faults of the run may have missed.
+    pub(crate) fn missed_data(&self) -> Vec<Note> {
         let Some(since) = lock(&self.writes).since else { return Vec::new() };
         let affected = lock(&self.writes).affected.clone();
         let mut nodes = self.nodes();
         nodes.retain(|node| affected.contains(node) || self.disks.get(*node).is_some());
-        let describe = |node: &NodeId| {
-            let name = self.roles.label(*node);
-            match self.largest_outside(*node, since) {
-                Ok(file) => file.map(|file| format!("{name} wrote {}", file.display())),
-                Err(error) => Some(format!("{name} may have written files ({error})")),
+        let (mut files, mut missed) = (BTreeSet::new(), Vec::new());
+        for node in &nodes {
+            match self.outside(*node, since) {
+                Ok(found) => files.extend(found.into_iter().map(|(_, path)| path)),
+                Err(error) => missed.push(Property::Durability.unchecked(format!(
+                    "danso cannot tell which files {} has written: {error}",
+                    self.roles.label(*node)
+                ))),
             }
-        };
-        let found: Vec<_> = nodes.iter().filter_map(describe).collect();
-        let is_unused = |node: &NodeId| matches!(self.wrote_to_disk(*node, since), Ok(false));
-        let mut warnings = Vec::new();
-        if !found.is_empty() {
-            warnings.push(format!(
-                "disk faults and power failures reach only {{data}} and volumes, and outside of \
-                 them {}; if this is data of the system, move it or add its folder to `volumes`",
-                found.join(", ")
-            ));
-            warnings.extend(lock(&self.writes).not_copied.iter().map(|(path, why)| {
-                format!("{} was not copied to the disk of its node: {why}", path.display())
-            }));
-        } else if !affected.is_empty() && nodes.iter().all(is_unused) {
-            warnings.push(
-                "no node wrote to {data} or a volume during the load, so no fault tested \
-                 durability; if the system keeps data in files, move them there"
-                    .to_owned(),
-            );
         }
-        warnings
+        let mut names: Vec<_> = files.iter().map(|file| file.display().to_string()).collect();
+        if names.len() > MAX_OUTSIDE {
+            names.splice(MAX_OUTSIDE.., ["*".to_owned()]);
+        }
+        missed.extend(
+            names.into_iter().map(|name| Property::OutsideData.unchecked(OUTSIDE).of(name)),
+        );
+        let is_unused = |node: &NodeId| matches!(self.wrote_to_disk(*node, since), Ok(false));
+        if !affected.is_empty() && files.is_empty() && nodes.iter().all(is_unused) {
+            missed.push(Property::Durability.unchecked(NOTHING_WRITTEN));
+        }
+        let mut notes: Vec<_> = missed.iter().map(|unchecked| unchecked.note()).collect();
+        if !files.is_empty() {
+            notes.extend(lock(&self.writes).not_copied.iter().map(|(path, why)| {
+                warning::note(&format!(
+                    "{} was not copied to the disk of its node: {why}",
+                    path.display()
+                ))
+            }));
+        }
+        notes
     }
 
     fn wrote_to_disk(&self, node: NodeId, since: SystemTime) -> io::Result<bool> {
@@ -139,9 +150,9 @@ impl Cluster {
         name.is_some_and(|name| PROVIDED.contains(&name))
     }
 
-    /// The largest file of data that `node` has written outside of its disk. Without an image, only
+    /// The files of data that `node` has written outside of its disk. Without an image, only
     /// its private `/tmp` and the files that it has opened are known to be its own.
-    fn largest_outside(&self, node: NodeId, since: SystemTime) -> io::Result<Option<PathBuf>> {
+    fn outside(&self, node: NodeId, since: SystemTime) -> io::Result<Vec<Written>> {
         let container =
             self.member(node).and_then(|member| self.program(node).program.container(member));
         let mut found = Vec::new();
@@ -161,6 +172,7 @@ impl Cluster {
                 found.extend(tmp.written(node, since)?);
             }
         }
-        Ok(found.into_iter().max().filter(|(size, _)| *size > 0).map(|(_, path)| path))
+        found.retain(|(size, _)| *size > 0);
+        Ok(found)
     }
 }

@@ -193,14 +193,6 @@ impl Attempt<'_> {
             Ok(result) => format!("succeeded on {node}: {result}"),
             Err(error) => format!("failed on {node}: {error}"),
         };
-        log.update(&action.name, |log| match &done {
-            Ok(_) => log.succeeded = true,
-            // The end of the node explains the error.
-            Err(_)
-                if self.cluster.is_held(node, Hold::Down)
-                    || self.cluster.processes.pid(node) != pid => {}
-            Err(error) => (log.failures, log.last_error) = (log.failures + 1, error.clone()),
-        });
         if !action.undo.is_empty() {
             over.wait_for_heal().await;
             // An action that failed may have taken effect, but more often there is nothing to revert.

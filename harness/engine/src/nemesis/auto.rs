@@ -15,8 +15,10 @@
 //! With `weights` there are no sequences: each series picks from all kinds in these proportions. A
 //! seed must give the same schedule in later versions, unless the changelog says otherwise.
 //!
-//! `declared.rs` draws the administrative actions and the upgrades of a test.
+//! `declared.rs` draws the administrative actions and the upgrades of a test, and `alone.rs` the
+//! outages of single roles.
 
+mod alone;
 mod declared;
 pub(super) mod required;
 mod sequence;
@@ -29,6 +31,7 @@ use std::time::Duration;
 use danso_record::fault_kind;
 use danso_vocab::{Fault, FaultId, Injection, NodeId, Nodes, Rng, Schedule, Start, Time, Value};
 
+use self::alone::RoleOutage;
 use self::sequence::Sequence;
 use self::times::{Range, Times, between};
 use super::action::ACTION;
@@ -64,10 +67,15 @@ pub fn auto(
     rng: &mut Rng,
 ) -> Result<Schedule, DrawError> {
     let spared = spared_by(style, context)?;
-    let mut first = Vec::new();
+    let wanted = alone::wanted(style, &spared, context);
+    let (mut first, mut alone) = (Vec::new(), &[][..]);
     loop {
-        let drawn = draw_schedule(kinds, &first, style, &spared, context, rng);
+        let drawn = draw_schedule(kinds, &first, alone, style, &spared, context, rng);
         let schedule = drawn.map_err(DrawError::Schedule)?;
+        if alone.is_empty() && !wanted.iter().all(|outage| outage.is_in(&schedule, context)) {
+            alone = &wanted;
+            continue;
+        }
         let mut lacking = style.required.clone();
         lacking.retain(|kind| {
             !first.contains(kind) && schedule.injections.iter().all(|it| it.fault.kind != *kind)
@@ -79,10 +87,11 @@ pub fn auto(
     }
 }
 
-/// A fault of each of the `first` kinds is placed before the others.
+/// A fault of each of the `first` kinds is placed before the others, and then the outages that are to be `alone`.
 fn draw_schedule(
     kinds: &[&'static Nemesis],
     first: &[&str],
+    alone: &[RoleOutage<'_>],
     style: &Style,
     spared: &[NodeId],
     context: &DrawContext<'_>,
@@ -111,8 +120,15 @@ fn draw_schedule(
         (from, from + between(&mut rng, times.quiet))
     });
     let nodes = context.nodes.iter().copied().filter(|node| !spared.contains(node)).collect();
-    let mut drawing =
-        Planner { kinds: &kinds, style: &style, times, quiet: None, nodes, spared, context };
+    let mut drawing = Planner {
+        kinds: &kinds,
+        style: &style,
+        times,
+        reserved: Vec::new(),
+        nodes,
+        spared,
+        context,
+    };
     let mut placed = Vec::new();
     if let Some(failover) = failover {
         drawing.outlast(failover, !first.is_empty(), &mut rng.split("failover"), &mut placed)?;
@@ -120,7 +136,8 @@ fn draw_schedule(
     for kind in kinds.iter().filter(|kind| first.contains(&kind.kind())) {
         drawing.include(kind, &mut rng.split(kind.kind()), &mut placed)?;
     }
-    drawing.quiet = quiet;
+    drawing.place_alone(alone, &mut rng.split("alone"), &mut placed)?;
+    drawing.reserved.extend(quiet);
     if upgrades {
         drawing.upgrades(&mut rng.split("upgrades"), &mut placed)?;
     }
@@ -212,8 +229,8 @@ struct Planner<'a> {
     kinds: &'a [&'static Nemesis],
     style: &'a Style,
     times: Times,
-    /// No fault is in force then.
-    quiet: Option<Range>,
+    /// No further fault is in force in these periods.
+    reserved: Vec<Range>,
     /// The nodes that faults may select, and the others.
     nodes: Vec<NodeId>,
     spared: &'a [NodeId],
@@ -315,9 +332,9 @@ impl Planner<'_> {
         loop {
             at = in_storm(at, length, self.style, self.context.load)?;
             if let Some((_, until)) =
-                self.quiet.filter(|(from, until)| at < *until && *from < at + length)
+                self.reserved.iter().find(|(from, until)| at < *until && *from < at + length)
             {
-                at = until;
+                at = *until;
                 continue;
             }
             let mut next = at;

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use danso_record::notes::{NodeNote, Phase, RunNote};
 use danso_sandbox::task::lock;
 use danso_sandbox::{redact, task};
-use danso_vocab::{NodeId, Note, Rng, Step, WorkerInfo, warning};
+use danso_vocab::{NodeId, Nodes, Note, Property, Rng, Step, WorkerInfo, warning};
 use futures_util::future::join_all;
 
 use super::stages::NotStarted;
@@ -21,6 +21,15 @@ const TCP_RTO_MAX: Duration = Duration::from_secs(120);
 const SETUP_TIMEOUT: Duration = Duration::from_secs(120);
 
 impl Controller {
+    /// The note that no leader was ever known. Only faults need one.
+    fn without_leader(&self, text: &str) -> Note {
+        let mut faults = self.plan.schedule.injections.iter().map(|injection| &injection.fault);
+        if faults.all(|fault| matches!(fault.nodes, Nodes::These(_))) {
+            return warning::note(text);
+        }
+        Property::LeaderFaults.unchecked(format!("{text}: correct `primary`")).note()
+    }
+
     /// Performs the whole run, and stops the cluster however it ends.
     pub(super) async fn run(&self, mut warnings: Vec<Note>) -> Result<RunStats, RunError> {
         warnings.iter().for_each(|warning| self.note(warning.clone()));
@@ -50,9 +59,10 @@ impl Controller {
             self.note(points);
         }
         let of_platform = self.setup.target.platform().map(|platform| platform.warnings());
-        let of_leaders = self.cluster.leaders.warning().into_iter();
-        let texts =
-            of_leaders.chain(self.cluster.actions.warnings()).chain(self.cluster.finish_calls());
+        if let Some(text) = self.cluster.leaders.warning() {
+            self.note(self.without_leader(&text));
+        }
+        let texts = self.cluster.actions.warnings().into_iter().chain(self.cluster.finish_calls());
         for text in texts.chain(self.cluster.wait_warnings()).chain(of_platform.unwrap_or_default())
         {
             self.note(warning::note(&text));
@@ -76,9 +86,7 @@ impl Controller {
             warnings.push(note);
         }
         self.cluster.shared_writes().into_iter().for_each(|note| self.note(note));
-        for text in self.cluster.data_warnings() {
-            self.note(warning::note(&text));
-        }
+        self.cluster.missed_data().into_iter().for_each(|note| self.note(note));
         self.finish_inspection(log_watch).await;
         collect(&self.cluster, &self.setup.run_dir).await;
         let redacted = self.cluster.nodes().into_iter().try_for_each(|node| {

@@ -9,7 +9,6 @@ use std::time::Duration;
 use danso_sandbox::task::Fut;
 use danso_sandbox::task::lock;
 use danso_vocab::Value;
-use danso_vocab::words::counted;
 
 use crate::target::member::Member;
 use crate::target::script::CommandTemplate;
@@ -100,9 +99,6 @@ pub(crate) struct ActionLog(Mutex<BTreeMap<String, Outcomes>>);
 /// The outcomes of one action.
 #[derive(Default)]
 pub(crate) struct Outcomes {
-    pub(crate) succeeded: bool,
-    pub(crate) failures: u32,
-    pub(crate) last_error: String,
     /// The last error of an `undo` whose action had succeeded.
     pub(crate) undo_error: Option<String>,
     /// Whether it was performed and its `undo` has not ended yet.
@@ -115,19 +111,11 @@ impl ActionLog {
         change(lock(&self.0).entry(name.to_owned()).or_default())
     }
 
-    /// A warning for each action that never succeeded, or could not be reverted.
+    /// A warning for each action that could not be reverted.
     pub(crate) fn warnings(&self) -> Vec<String> {
         let mut warnings = Vec::new();
         for (name, outcomes) in lock(&self.0).iter() {
-            let Outcomes { succeeded, failures, last_error, undo_error, .. } = outcomes;
-            if !succeeded && *failures > 0 {
-                let attempts = counted(failures, "attempt");
-                warnings.push(format!(
-                    "the action {name} never succeeded in {attempts}, so it was not \
-                     tested; if no fault explains this error, correct [actions.{name}]: {last_error}"
-                ));
-            }
-            if let Some(error) = undo_error {
+            if let Some(error) = &outcomes.undo_error {
                 warnings.push(format!(
                     "the action {name} could not be reverted, so its change may have remained; \
                      correct its `undo`, or raise its `timeout`: {error}"

@@ -145,12 +145,13 @@ impl Assessor {
         self.recovery.add_needed_clients(&mut hunt.found);
     }
 
-    /// The verdict so far, and its reason. Of `results`, it only quotes what was not tried.
+    /// The verdict so far, and its reason. Of `results`, it only uses what was not tried.
     pub(crate) fn verdict(&self, results: &Hunt) -> (Verdict, String) {
         let account = Account {
             requirements: &self.requirements,
             tallies: &self.tallies,
             found: &self.findings.grouped(),
+            unchecked: &results.unchecked(),
             interruption: self.interruption.as_deref(),
         };
         verdict::decide(&account, self.end.as_ref(), &results.untried())

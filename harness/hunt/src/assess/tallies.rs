@@ -2,14 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use danso_engine::nemesis;
-use danso_record::Judgement;
+use danso_record::actions::FailedActions;
 use danso_record::hunt::{Hunt, Lifetimes, Undecided};
 use danso_record::judgement::{Cause, Doubt};
 use danso_record::template::template;
 use danso_runner::common::error::ERROR_LABEL;
 use danso_vocab::results::FaultReport;
-use danso_vocab::{Plan, Value, Verdict};
+use danso_vocab::{Value, Verdict, Waiver};
 
 use super::doubts::Doubts;
 use super::requirements::Requirements;
@@ -39,7 +38,8 @@ pub(super) struct Tallies {
     /// The values of settings that no valid run has had.
     pub(super) untried_settings: BTreeSet<(String, Value)>,
     untried_at_roles: BTreeSet<String>,
-    actions: ActionTallies,
+    actions: FailedActions,
+    waivers: BTreeSet<Waiver>,
     /// Why the system first failed in a run without faults, if it did.
     without_faults: Option<String>,
 }
@@ -99,7 +99,8 @@ impl Tallies {
         }
         self.doubts.has_writing_calls |= run.has_writing_call;
         self.sometimes.add(&run.sometimes);
-        self.actions.count(plan, judgement);
+        self.actions.count(plan, &judgement.faults);
+        self.waivers.extend(plan.inspection.waivers.iter().cloned());
     }
 
     fn add_faults(&mut self, run: &JudgedRun) {
@@ -147,7 +148,8 @@ impl Tallies {
         hunt.undecided = self.undecided.clone();
         hunt.reproduce_doubt = self.reproduce_doubt.clone();
         hunt.without_faults = self.without_faults.clone();
-        hunt.failed_actions = self.actions.never_succeeded();
+        hunt.failed_actions = self.actions.errors();
+        hunt.waivers = self.waivers.clone();
     }
 }
 
@@ -212,37 +214,6 @@ impl ModeTallies {
         });
         let names = names.collect::<Vec<_>>().join(", ");
         if names.is_empty() { names } else { format!("; not checked: {names}") }
-    }
-}
-
-/// The administrative actions that were performed: for each its last error, unless it has succeeded.
-#[derive(Debug, Default)]
-pub(super) struct ActionTallies(BTreeMap<String, Option<String>>);
-
-impl ActionTallies {
-    pub(super) fn count(&mut self, plan: &Plan, judgement: &Judgement) {
-        for (injection, report) in plan.schedule.injections.iter().zip(&judgement.faults) {
-            let is_over = nemesis::is_action(&injection.fault) && report.stop.is_some();
-            let name = injection.fault.args.get("name").and_then(Value::str);
-            let Some(name) = name.filter(|_| is_over) else { continue };
-            let overlaps = |other: &FaultReport| {
-                other.id != report.id
-                    && other.took_effect()
-                    && other.start <= report.stop
-                    && (other.stop.is_none() || report.start <= other.stop)
-            };
-            // Another fault may explain the error.
-            if !report.took_effect() && judgement.faults.iter().any(overlaps) {
-                continue;
-            }
-            let error = self.0.entry(name.to_owned()).or_insert(Some(String::new()));
-            *error = (error.is_some() && !report.took_effect()).then(|| report.effect.clone());
-        }
-    }
-
-    /// Those that never succeeded, each with its last error.
-    pub(super) fn never_succeeded(&self) -> BTreeMap<String, String> {
-        self.0.iter().filter_map(|(name, error)| Some((name.clone(), error.clone()?))).collect()
     }
 }
 

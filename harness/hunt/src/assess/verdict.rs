@@ -6,8 +6,9 @@ use std::time::Duration;
 use danso_judge::recovery;
 use danso_record::anomaly::NO_RECOVERY;
 use danso_record::hunt::Found;
-use danso_vocab::Verdict;
+use danso_record::unchecked;
 use danso_vocab::words::counted;
+use danso_vocab::{Unchecked, Verdict};
 
 use super::events::SearchEnd;
 use super::recovery::lacks_recovery;
@@ -19,6 +20,8 @@ pub(super) struct Account<'a> {
     pub(super) requirements: &'a Requirements,
     pub(super) tallies: &'a Tallies,
     pub(super) found: &'a [Found],
+    /// What no run has checked, and no test waives.
+    pub(super) unchecked: &'a [Unchecked],
     /// Why it was stopped, if it was.
     pub(super) interruption: Option<&'a str>,
 }
@@ -36,7 +39,7 @@ enum Details {
 }
 
 /// The conditions of `valid`. The first objection is the reason of the verdict `unknown`.
-const CONDITIONS: [(Objection, Details); 12] = [
+const CONDITIONS: [(Objection, Details); 13] = [
     (was_interrupted, Details::Untried),
     (has_no_valid_run, Details::None),
     (has_lasting_doubt, Details::Untried),
@@ -49,6 +52,7 @@ const CONDITIONS: [(Objection, Details); 12] = [
     (lacks_outage, Details::None),
     (has_hidden_calls, Details::None),
     (lacks_named_faults, Details::None),
+    (has_unchecked_property, Details::None),
 ];
 
 /// The verdict and its reason. `end` is `None` while the hunt runs, and `untried` has the lists of what it
@@ -213,9 +217,17 @@ fn lacks_named_faults(account: &Account<'_>, end: &SearchEnd) -> Option<String> 
     ))
 }
 
+fn has_unchecked_property(account: &Account<'_>, _: &SearchEnd) -> Option<String> {
+    (!account.unchecked.is_empty()).then(|| {
+        let why = unchecked::with_waivers(account.unchecked, true);
+        format!("{}, but {why}", account.no_anomaly())
+    })
+}
+
 #[cfg(test)]
 mod tests {
-    use danso_record::hunt::{Hunt, Lifetimes};
+    use danso_record::hunt::{CrashPoint, Hunt, Lifetimes, PointExperiments};
+    use danso_record::shard::Shard;
 
     use super::*;
     use crate::assess::tallies::ModeTallies;
@@ -235,7 +247,9 @@ mod tests {
         interruption: Option<&str>,
     ) -> (Verdict, String) {
         let requirements = &Requirements::default();
-        let account = Account { requirements, tallies, found: &hunt.found, interruption };
+        let unchecked = &hunt.unchecked();
+        let account =
+            Account { requirements, tallies, found: &hunt.found, unchecked, interruption };
         decide(&account, Some(&SearchEnd::default()), &hunt.untried())
     }
 
@@ -317,6 +331,26 @@ mod tests {
             reason.ends_with("at any crash point: power-failure; faults not tried: clock"),
             "{reason}"
         );
+    }
+
+    #[test]
+    fn a_hunt_that_found_crash_points_must_try_one() {
+        let mut hunt = Hunt { took: Duration::from_secs(30), ..Hunt::default() };
+        hunt.crash_points.actions = vec!["kill".to_owned()];
+        hunt.crash_points.points = vec![CrashPoint { during_load: true, ..CrashPoint::default() }];
+        let verdict = |hunt: &Hunt| verdict_with(&tallies(1, 0), hunt, None);
+        let (untried, reason) = verdict(&hunt);
+        assert!(untried == Verdict::Unknown && reason.contains("--budget 90s"), "{reason}");
+
+        let waivers = ["crash-points".parse().unwrap()].into();
+        let (waived, reason) = verdict(&Hunt { waivers, ..hunt.clone() });
+        assert!(waived == Verdict::Valid && reason.ends_with("waived: crash-points"), "{reason}");
+        let shard = Some(Shard { index: 1, count: 2, fingerprint: 0 });
+        assert_eq!(verdict(&Hunt { shard, ..hunt.clone() }).0, Verdict::Valid);
+
+        let trial = PointExperiments { injected: 1, ..PointExperiments::default() };
+        hunt.crash_points.points[0].trials.push(trial);
+        assert_eq!(verdict(&hunt).0, Verdict::Valid);
     }
 
     #[test]

@@ -85,6 +85,21 @@ impl Recorded for LogExcerpt {
     const NOTE: &str = "log-excerpt";
 }
 
+/// The panics that a node has logged, and that no pattern matches.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LoggedPanics {
+    /// The first line of the first one.
+    pub line: String,
+    /// When it printed them, in ns since time 0. Of those in quick succession, only the first is here.
+    pub times: Vec<u64>,
+    /// Whether there are others, as in a log file, whose times are not known.
+    pub has_untimed: bool,
+}
+
+impl Recorded for LoggedPanics {
+    const NOTE: &str = "panics";
+}
+
 /// The end of the search for patterns.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LogsSearched {

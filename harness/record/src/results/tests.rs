@@ -77,6 +77,7 @@ fn judgement(text: &str) -> Judgement {
             findings: vec!["coverage".into()],
             ..Doubt::new("healing", Cause::System, text())
         }],
+        waived: vec![danso_vocab::Property::OutsideData.unchecked(text()).of(text())],
         is_valid_as_performed: true,
         explanations: vec![Explanation::default()],
         levels: [("list-append".into(), levels)].into(),

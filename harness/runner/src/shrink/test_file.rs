@@ -250,6 +250,7 @@ fn without_faults(plan: &Plan) -> TestFile {
         plan.inspection.clone();
     file.expect.extend((!finding.is_empty()).then(|| ("finding".to_owned(), finding.into())));
     file.expect.extend(refusals.map(|refusals| ("refusals".to_owned(), refusals.into())));
+    file.expect.extend(plan.inspection.written_waivers().map(|all| ("waive".to_owned(), all)));
     if written_rules(plan.rules).promise == Promise::Test {
         file.expect.insert("deadline".to_owned(), time(plan.rules.deadline));
     }

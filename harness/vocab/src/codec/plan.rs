@@ -314,6 +314,7 @@ mod tests {
             inspection: InspectionRequest {
                 checks: vec![Value::from_entries([("run", "true".into())])],
                 refusals: Some(Vec::new()),
+                waivers: vec!["outside-data: *.log".parse().unwrap()],
                 ..InspectionRequest::default()
             },
             settings: ChosenSettings {

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::Value;
+use crate::{Value, Waiver};
 
 /// The settings as in the test file.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -16,6 +16,9 @@ pub struct InspectionRequest {
     pub assertions: bool,
     /// `expect.refusals`. An empty list says that no error is a refusal.
     pub refusals: Option<Vec<String>>,
+    /// `expect.waive`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub waivers: Vec<Waiver>,
     /// `expect.finding`.
     pub finding: Vec<String>,
     /// The folder of the test file, if there are checks and the target does not have it as `dir`.
@@ -29,7 +32,14 @@ impl InspectionRequest {
             && self.logs_lack.is_empty()
             && !self.assertions
             && self.refusals.is_none()
+            && self.waivers.is_empty()
             && self.finding.is_empty()
+    }
+
+    /// `expect.waive` as in the test file, if it has that key.
+    pub fn written_waivers(&self) -> Option<Value> {
+        let texts: Vec<_> = self.waivers.iter().map(Waiver::to_string).collect();
+        (!texts.is_empty()).then(|| texts.into())
     }
 
     /// Whether the test declares this error as a refusal; `None` if it does not list its refusals.

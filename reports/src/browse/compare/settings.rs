@@ -64,6 +64,10 @@ fn settings(plan: &Plan, injections: Injections) -> BTreeMap<String, String> {
     put("expect.logs-lack", plan.inspection.logs_lack.join(", "));
     put("expect.assertions", plan.inspection.assertions.to_string());
     put("expect.refusals", plan.inspection.refusals.as_deref().unwrap_or_default().join(", "));
+    put(
+        "expect.waive",
+        plan.inspection.written_waivers().map(|all| all.to_string()).unwrap_or_default(),
+    );
     put("check", Value::List(plan.inspection.checks.clone()).to_string());
     let options = plan.target.options.iter().map(|(name, value)| ("options", name, value));
     let settings = plan.settings.choice.iter().map(|(name, value)| ("settings", name, value));

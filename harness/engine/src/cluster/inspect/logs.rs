@@ -9,12 +9,12 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 
 use danso_record::notes::Recorded;
-use danso_record::notes::inspection::{LogExcerpt, LogsSearched};
+use danso_record::notes::inspection::{LogExcerpt, LoggedPanics, LogsSearched};
 use danso_sandbox::task::lock;
 use danso_vocab::{Event, NodeId, warning};
 
 use super::notes::clipped;
-use super::pattern::{self, LogPattern, Report};
+use super::pattern::{self, LogPattern, Report, ReportKind};
 use crate::record::recorder::Recorder;
 
 /// The numbers of lines of an excerpt before and after its own: after a report comes its stack.
@@ -25,6 +25,10 @@ const LINES_AFTER_REPORT: usize = 24;
 const MAX_REPORT_EXCERPTS: u64 = 3;
 /// The maximum number of kinds of reports; a node can print any name of a sanitizer.
 const MAX_REPORT_KINDS: usize = 8;
+/// Of the panics of a node within this many ns, only the first has its time recorded.
+const PANIC_INTERVAL: u64 = 100_000_000;
+/// The most times of panics of one node that are recorded.
+const MAX_PANIC_TIMES: usize = 100_000;
 /// A longer line is searched in pieces of this many bytes, which overlap by [`OVERLAP_BYTES`].
 const PIECE_BYTES: usize = 64 << 10;
 const OVERLAP_BYTES: usize = 4 << 10;
@@ -48,10 +52,11 @@ struct Found {
     reading: usize,
     /// The number of lines, by pattern and node.
     matches: BTreeMap<(usize, NodeId), u64>,
-    /// The reports that are warnings.
-    reports: Reports,
-    /// The same for those that are anomalies.
+    /// The reports of each kind.
     defects: Reports,
+    panics: Reports,
+    tool_failures: Reports,
+    panic_times: BTreeMap<NodeId, LoggedPanics>,
     files: u64,
     gaps: BTreeSet<String>,
     remarks: BTreeSet<String>,
@@ -113,18 +118,20 @@ impl LogSearch {
         lock(&self.found).remarks.insert(text);
     }
 
-    /// Records the totals, and a warning for each kind of report that proves no defect. `label` names a node.
+    /// Records the totals, the panics, and a warning for each sanitizer that failed. `label` names a node.
     pub(crate) fn finish(&self, label: impl Fn(NodeId) -> String) {
         let found = lock(&self.found);
-        for (what, (line, nodes)) in &found.reports {
+        for (node, panics) in &found.panic_times {
+            self.recorder.record(&Event::Note(panics.note().nodes([*node])));
+        }
+        for (what, (line, nodes)) in &found.tool_failures {
             let names: Vec<_> = nodes.keys().copied().map(&label).collect();
             let times = match nodes.values().sum::<u64>() {
                 1 => String::new(),
                 times => format!(" ({times} times)"),
             };
             self.recorder.record(&Event::Note(warning::note(&format!(
-                "{} logged {what}{times}: `{line}`; it is an anomaly only if expect.logs-lack \
-                 matches it",
+                "{} logged {what}{times}: `{line}`",
                 names.join(", ")
             ))));
         }
@@ -145,8 +152,8 @@ impl LogSearch {
         self.recorder.record(&Event::Note(searched.note()));
     }
 
-    /// Counts a line. Returns the excerpts that begin with it.
-    fn count(&self, node: NodeId, line: &str) -> Vec<LogExcerpt> {
+    /// Counts a line, which `is_live` if the node has just printed it. Returns the excerpts that begin with it.
+    fn count(&self, node: NodeId, line: &str, is_live: bool) -> Vec<LogExcerpt> {
         let excerpt = |at: usize| {
             let line = match line.floor_char_boundary(at.saturating_sub(BYTES_BEFORE_MATCH)) {
                 0 => clipped(line),
@@ -168,9 +175,19 @@ impl LogSearch {
         if has_matched {
             return excerpts;
         }
-        let Some(Report { what, at, is_defect }) = pattern::report(line) else { return excerpts };
-        let Found { reports, defects, .. } = &mut *lock(&self.found);
-        let reports = if is_defect { defects } else { reports };
+        let Some(Report { what, at, kind }) = pattern::report(line) else { return excerpts };
+        let found = &mut *lock(&self.found);
+        let reports = match kind {
+            ReportKind::Defect => &mut found.defects,
+            ReportKind::ToolFailure => &mut found.tool_failures,
+            ReportKind::Panic => {
+                let first = || LoggedPanics { line: excerpt(at).line, ..LoggedPanics::default() };
+                let panics = found.panic_times.entry(node).or_insert_with(first);
+                add_time(panics, is_live.then(|| self.recorder.now().0));
+                &mut found.panics
+            }
+        };
+        let is_defect = kind == ReportKind::Defect;
         if reports.len() < MAX_REPORT_KINDS || reports.contains_key(&what) {
             let first = || (excerpt(at).line, BTreeMap::new());
             let lines =
@@ -181,6 +198,14 @@ impl LogSearch {
             }
         }
         excerpts
+    }
+}
+
+fn add_time(panics: &mut LoggedPanics, time: Option<u64>) {
+    match time {
+        Some(time) if panics.times.last().is_some_and(|last| time < last + PANIC_INTERVAL) => {}
+        Some(time) if panics.times.len() < MAX_PANIC_TIMES => panics.times.push(time),
+        _ => panics.has_untimed = true,
     }
 }
 
@@ -246,7 +271,7 @@ impl Scanner {
         let line = pattern::without_colours(text.trim_end_matches(['\n', '\r']));
         let shown = clipped(&line);
         self.open.iter_mut().for_each(|excerpt| excerpt.after.push(shown.clone()));
-        for excerpt in self.search.count(self.node, &line) {
+        for excerpt in self.search.count(self.node, &line, self.position.is_none()) {
             let (log, at) = match self.position {
                 Some(position) => (format!("{}:{}", self.log, position + 1), None),
                 None => (self.log.clone(), Some(self.search.recorder.now().0)),
@@ -328,11 +353,12 @@ mod tests {
     }
 
     #[test]
-    fn a_report_is_a_warning_unless_a_pattern_matches_it() {
+    fn a_panic_has_its_time_unless_a_pattern_matches_it() {
         let output = "thread 'a' panicked at a.rs:1:1:\n".repeat(5) + "WARNING: DATA RACE\n";
         let history = searched(&["RACE"], &[&output], 100);
-        let [warning] = &warning::all(&history)[..] else { panic!() };
-        assert!(warning.starts_with("n1 logged a Rust panic (5 times)"), "{warning}");
+        let [(_, node, panics)] = &LoggedPanics::all(&history).unwrap()[..] else { panic!() };
+        assert!(*node == Some(NodeId(1)) && !panics.times.is_empty() && !panics.has_untimed);
+        assert!(searched(&["panicked"], &[&output], 100).notes().all(|(.., it)| it.f != "panics"));
         assert_eq!(LogExcerpt::all(&history).unwrap().len(), 4);
         assert_eq!(searched(&[], &["all is well\n"], 100).notes().count(), 0);
     }

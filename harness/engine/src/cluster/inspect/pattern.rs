@@ -59,8 +59,18 @@ pub(super) struct Report {
     pub(super) what: String,
     /// Its position in the line.
     pub(super) at: usize,
-    /// Whether it proves a defect of the program.
-    pub(super) is_defect: bool,
+    pub(super) kind: ReportKind,
+}
+
+/// What a report says about the program.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum ReportKind {
+    /// It has a defect.
+    Defect,
+    /// It may have one, unless a fault is the cause.
+    Panic,
+    /// Nothing: its sanitizer has failed.
+    ToolFailure,
 }
 
 /// What a line reports, if it begins a report.
@@ -69,10 +79,14 @@ pub(super) fn report(line: &str) -> Option<Report> {
         [(" panicked at ", "a Rust panic"), ("http: panic serving ", "a Go panic")];
     const BEGINNINGS: [(&str, &str); 2] =
         [("panic: ", "a Go panic"), ("fatal error: ", "a fatal error of the Go runtime")];
-    let defect = |what: &str, at| Report { what: what.to_owned(), at, is_defect: true };
+    let defect = |what: &str, at| Report { what: what.to_owned(), at, kind: ReportKind::Defect };
     let marked = MARKS.iter().find(|(mark, _)| line.contains(mark));
     if let Some((mark, what)) = marked.or(BEGINNINGS.iter().find(|(b, _)| line.starts_with(b))) {
-        return Some(Report { what: (*what).to_owned(), at: line.find(mark)?, is_defect: false });
+        return Some(Report {
+            what: (*what).to_owned(),
+            at: line.find(mark)?,
+            kind: ReportKind::Panic,
+        });
     }
     if let Some(at) = line.find("WARNING: DATA RACE") {
         return Some(defect("a data race that Go's race detector found", at));
@@ -97,7 +111,8 @@ fn report_of_sanitizer(line: &str, at: usize) -> Option<Report> {
     let is_defect =
         !level.ends_with("FATAL") && FAILURES.iter().all(|words| !line[at..].contains(words));
     let what = format!("a {} of {tool}Sanitizer", if is_defect { "report" } else { "failure" });
-    (is_report && is_name).then_some(Report { what, at, is_defect })
+    let kind = if is_defect { ReportKind::Defect } else { ReportKind::ToolFailure };
+    (is_report && is_name).then_some(Report { what, at, kind })
 }
 
 /// A line without the escape sequences that set colours, which may divide its words.
@@ -157,14 +172,17 @@ mod tests {
         ] {
             let found = report(line).unwrap();
             assert!(found.what.contains(what), "{line}");
-            assert_eq!(found.is_defect, what.ends_with("Sanitizer") || what == "race detector");
+            assert_eq!(
+                found.kind == ReportKind::Defect,
+                what.ends_with("Sanitizer") || what == "race detector"
+            );
         }
         for line in [
             "FATAL: ThreadSanitizer: unexpected memory mapping 0x5a-0x5b",
             "==1==WARNING: ThreadSanitizer: memory layout is incompatible",
             "==1==ERROR: AddressSanitizer: out of memory: allocator is trying to allocate 0x10 bytes",
         ] {
-            assert!(!report(line).unwrap().is_defect, "{line}");
+            assert_eq!(report(line).unwrap().kind, ReportKind::ToolFailure, "{line}");
         }
         for line in ["SUMMARY: AddressSanitizer: x", "no panic: all well", "lua: runtime error: x"]
         {

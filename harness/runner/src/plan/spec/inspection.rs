@@ -1,4 +1,4 @@
-//! Reads `[[check]]`, `expect.logs-lack` and `assertions`.
+//! Reads `[[check]]`, and the keys of `[expect]` that say what is inspected.
 
 use danso_config::ConfigError;
 use danso_vocab::Value;
@@ -22,6 +22,12 @@ impl Spec {
         if self.inspection.refusals.iter().flatten().any(|text| text.trim().is_empty()) {
             let why = "an empty text would make every error a refusal: write [] if there are none";
             return Err(ConfigError::new(why).at("refusals").at("expect"));
+        }
+        for text in file.expect.waive.iter().flat_map(OneOrMore::to_vec) {
+            let waiver = text
+                .parse()
+                .map_err(|why: String| ConfigError::new(why).at("waive").at("expect"))?;
+            self.inspection.waivers.push(waiver);
         }
         if file.assertions.is_some() && file.expect.assertions.is_some() {
             let why = "`assertions` is also in [expect]: remove one";

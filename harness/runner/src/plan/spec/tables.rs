@@ -302,6 +302,10 @@ pub(super) struct ExpectTable {
     /// an empty one, every error except a refusal can show `no-recovery`.
     #[schemars(example = json!(["SoldOut", "http-402"]))]
     pub(super) refusals: Option<OneOrMore>,
+    /// The properties that may remain unchecked, each optionally with a colon and its file, field or
+    /// operation. The result lists them as waived. A violation still counts.
+    #[schemars(example = json!(["saga-order", "outside-data: *.log"]))]
+    pub(super) waive: Option<OneOrMore>,
     /// Regular expressions. A line in the output or the log files of a node that matches one is the
     /// anomaly `log-matched`.
     #[schemars(example = json!(["panicked", "corrupt"]))]

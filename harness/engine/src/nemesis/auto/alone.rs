@@ -1,0 +1,96 @@
+//! Each role gets each named kind of outage alone. If the kill of a backend always takes its caller
+//! along, no run shows whether that reconnects.
+//!
+//! These outages take at most half of the load. Kills come first, since they leave the most to repair.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use danso_record::fault_kind::{KILL, PARTITION, is_outage};
+use danso_vocab::{Injection, NodeId, Nodes, Rng, Schedule};
+
+use super::super::arrange::impairs;
+use super::super::style::Style;
+use super::super::{DrawContext, Impairs};
+use super::{Planner, begin, length, step};
+
+/// A kind of outage, and the role that is to have it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct RoleOutage<'a> {
+    kind: &'static str,
+    role: &'a str,
+}
+
+/// Those that a schedule of this style should have, the most important first.
+pub(super) fn wanted<'a>(
+    style: &Style,
+    spared: &[NodeId],
+    context: &DrawContext<'a>,
+) -> Vec<RoleOutage<'a>> {
+    let roles = &context.capabilities.roles;
+    let mut names = roles.names();
+    if names.len() < 2 || !style.weights.is_empty() {
+        return Vec::new();
+    }
+    names.retain(|role| {
+        context.nodes.iter().any(|node| roles.of(*node) == Some(role) && !spared.contains(node))
+    });
+    let mut kinds: Vec<_> = style.required.iter().copied().filter(|kind| is_outage(kind)).collect();
+    kinds.sort_by_key(|kind| *kind != KILL);
+    kinds
+        .into_iter()
+        .flat_map(|kind| names.iter().map(move |role| RoleOutage { kind, role }))
+        .collect()
+}
+
+impl RoleOutage<'_> {
+    /// Whether a schedule has it, at a time at which no other node is away.
+    pub(super) fn is_in(self, schedule: &Schedule, context: &DrawContext<'_>) -> bool {
+        let is_of_role = |node: &NodeId| context.capabilities.roles.of(*node) == Some(self.role);
+        let is_alone = |own: &Injection| {
+            let overlaps = |other: &Injection| {
+                begin(other) <= begin(own) + own.lasts && begin(own) <= begin(other) + other.lasts
+            };
+            let mut others = schedule.injections.iter().filter(|other| other.id != own.id);
+            !others.any(|other| impairs(other) != Impairs::Nothing && overlaps(other))
+        };
+        schedule.injections.iter().any(|injection| {
+            let Nodes::These(nodes) = &injection.fault.nodes else { return false };
+            injection.fault.kind == self.kind
+                && !nodes.is_empty()
+                && nodes.iter().all(is_of_role)
+                && is_alone(injection)
+        })
+    }
+}
+
+impl Planner<'_> {
+    /// Adds as many of these as fit, one after the other. Other faults keep out of their time.
+    pub(super) fn place_alone(
+        &mut self,
+        outages: &[RoleOutage<'_>],
+        rng: &mut Rng,
+        placed: &mut Vec<Injection>,
+    ) -> Result<(), String> {
+        let (lasts, gap) = (self.times.long.0, self.times.gap.0);
+        let first = length(placed).map_or(self.times.first.0, |end| end + gap);
+        let mut from = first;
+        for RoleOutage { kind, role } in outages {
+            let Some(nemesis) = self.kinds.iter().find(|it| it.kind() == *kind) else { continue };
+            let mut args = BTreeMap::from([("nodes".to_owned(), format!("{role}:one").into())]);
+            if *kind == PARTITION {
+                args.insert("shape".to_owned(), "one".into());
+            }
+            let outage = step(Duration::ZERO, lasts, self.draw(nemesis, &args, rng)?);
+            let taken = lasts + gap + self.overhead(&outage);
+            if from - first + taken > self.context.load / 2 {
+                break;
+            }
+            if let Some(end) = self.place(vec![outage], from, placed) {
+                from = end - lasts + taken;
+                self.reserved.push((end - lasts, from));
+            }
+        }
+        Ok(())
+    }
+}
