@@ -63,6 +63,16 @@ pub const TOKENS: &[Claim] = &[
         },
     },
     Claim {
+        words: "{a} shows nothing, but {b} had been accepted before it began",
+        holds: |s| {
+            let (a, b) = (s.op("a"), s.op("b"));
+            a.ret().is_some_and(|ret| ret.is_nil())
+                && b.f() == "write"
+                && b.is_ok()
+                && precedes(&b, &a)
+        },
+    },
+    Claim {
         words: "{a} shows token {t}, but token {m} had been {how} ({b}) before it began: {why}",
         holds: |s| {
             let (a, b) = (s.op("a"), s.op("b"));

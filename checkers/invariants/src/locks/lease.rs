@@ -12,7 +12,8 @@
 //! of its `owner` or its process, and the verdict says that they were not checked.
 //!
 //! **The resource** accepts no write with a smaller token than one it has accepted: none that
-//! begins after a write with a greater token was acknowledged or read.
+//! begins after a write with a greater token was acknowledged or read. It is never empty again
+//! once it has accepted a write.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -43,9 +44,9 @@ const MAX_HOLDERS: usize = 16;
 
 /// `acquire -> {token}` (fails, or returns `false`, if held; may name its `owner`), `release
 /// token`, and on the guarded resource `write {token, value}` and `read -> {token, value}`, where
-/// values without a token are not judged; the key is the lock. Anomalies: `two-holders`,
-/// `token-regression`, `stale-holder-accepted`, `stale-read`. O(n log n), about 40 bytes an
-/// operation.
+/// values without a token, except nil, are not judged; the key is the lock. Anomalies:
+/// `two-holders`, `token-regression`, `stale-holder-accepted`, `stale-read`. O(n log n), about 40
+/// bytes an operation.
 #[derive(Clone, Copy, Debug)]
 pub struct LeaseLock {
     lease: u64,
@@ -182,6 +183,7 @@ impl<'h> LockHolds<'_, 'h> {
         self.tokens(&holds, builder);
         holds.sort_by_u32(|hold| hold.acquire.res_rank());
         self.overlaps(&holds, builder);
+        self.empty_reads(builder);
         self.resource(limits, builder)
     }
 
@@ -300,6 +302,24 @@ impl<'h> LockHolds<'_, 'h> {
                 holders.remove(0);
             }
             holders.push(*hold);
+        }
+    }
+
+    /// Reports the reads that find the guarded resource empty after it has accepted a write.
+    fn empty_reads(&self, builder: &mut FindingBuilder) {
+        let is_accepted =
+            |op: &Op<'_>| op.f() == "write" && granted(*op).and(fenced(&op.arg())).is_some();
+        let accepted = self.object.ops().filter(is_accepted);
+        let Some(write) = accepted.min_by_key(|op| op.res_rank()) else { return };
+        let is_empty = |op: &Op<'_>| op.f() == "read" && op.ret().is_some_and(|ret| ret.is_nil());
+        let later = self.object.ops().filter(|op| write.res_rank() < op.inv_rank());
+        for read in later.filter(is_empty) {
+            builder.anomaly("stale-read", || {
+                let (who, before) = (describe(read), describe(write));
+                let because =
+                    format!("{who} shows nothing, but {before} had been accepted before it began");
+                marks::labelled(self.anomaly(&[read, write], because), "empty after a write")
+            });
         }
     }
 

@@ -8,7 +8,8 @@ use danso_checkers_common::truth;
 use danso_testing::assert_coverage;
 use danso_testing::random::cases;
 use danso_vocab::{
-    Call, Checker, Finding, History, Limits, Op, OpId, Process, Rng, Status, Value, Verdict,
+    Call, Checker, Event, Finding, History, Limits, Op, OpId, Outcome, Process, Rng, Status, Time,
+    Value, Verdict,
 };
 
 use super::LeaseLock;
@@ -98,6 +99,11 @@ fn oracle(lease: u64, history: &History) -> BTreeSet<(&'static str, OpId)> {
         _ => None,
     };
     for op in &ops {
+        let is_empty = op.f() == "read" && op.ret().is_some_and(|ret| ret.is_nil());
+        let precedes = |w: &Op<'_>| w.f() == "write" && w.is_ok() && w.res_rank() < op.inv_rank();
+        if is_empty && ops.iter().any(precedes) {
+            wrong.insert(("stale-read", op.id()));
+        }
         let Some(token) = shown(op) else { continue };
         let greater = ops.iter().filter(|b| b.res_rank() < op.inv_rank() && shown(b) > Some(token));
         let most = greater.clone().map(&shown).max();
@@ -115,7 +121,7 @@ fn oracle(lease: u64, history: &History) -> BTreeSet<(&'static str, OpId)> {
 }
 
 /// A correct lock service with fencing, and its resource. The lease is `lease` ns, or unlimited.
-fn draw(rng: &mut Rng, lease: u64) -> Vec<(danso_vocab::Time, danso_vocab::Event)> {
+fn draw(rng: &mut Rng, lease: u64) -> Vec<(Time, Event)> {
     let shape = Shape { ops: rng.between(4, 10) as u32, ..Shape::small(rng) };
     let call = |rng: &mut Rng| match rng.below(6) {
         0..2 => acquire(),
@@ -148,6 +154,17 @@ fn draw(rng: &mut Rng, lease: u64) -> Vec<(danso_vocab::Time, danso_vocab::Event
             _ => Some(resource.clone()),
         }
     })
+}
+
+/// Makes every read find the resource empty.
+fn forget_results(events: &mut [(Time, Event)]) {
+    for (_, event) in events {
+        if let Event::Complete { outcome: Outcome::Ok(result), .. } = event
+            && result.get("value").is_some()
+        {
+            *result = Value::Nil;
+        }
+    }
 }
 
 #[test]
@@ -189,6 +206,9 @@ fn anomalies_are_those_of_the_definition() {
                 }
                 None => false,
             });
+        }
+        if rng.chance(1, 4) {
+            forget_results(&mut events);
         }
         // A longer lease than the service grants, as if the service forgot its holders.
         let lease = if rng.chance(1, 3) { lease * 2 } else { lease };
@@ -274,6 +294,23 @@ fn a_holder_whose_time_is_over_is_refused() {
     script.op(1, 0, acquire(), Status::Ok, granted(2)).op(1, 0, write(2, 0), Status::Ok, ());
     script.op(2, 0, read(), Status::Ok, pair(1, 9));
     assert_eq!(names(&check(1, &script.history())), ["stale-read"]);
+}
+
+#[test]
+fn the_resource_is_empty_only_until_it_accepts_a_write() {
+    let after = |status: Status, result: Value| {
+        let mut script = Script::default();
+        script.op(0, 0, acquire(), Status::Ok, granted(1)).begin(0, 0, write(1, 9));
+        script.op(1, 0, read(), Status::Ok, ()).end(0, status, result);
+        script.op(1, 0, read(), Status::Ok, ());
+        check(0, &script.history())
+    };
+    assert_eq!(names(&after(Status::Ok, Value::Nil)), ["stale-read"]);
+    for (status, result) in
+        [(Status::Ok, false.into()), (Status::Fail, Value::Nil), (Status::Info, Value::Nil)]
+    {
+        assert_eq!(after(status, result).verdict, Verdict::Valid, "{status:?}");
+    }
 }
 
 #[test]
