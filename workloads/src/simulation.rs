@@ -1,7 +1,8 @@
 //! Runs of a workload against a store in memory, for tests.
 
+use danso_vocab::event::note;
 use danso_vocab::{
-    Call, Event, Finding, History, Limits, NodeId, Outcome, Params, Process, Rng, Step, Time,
+    Call, Event, Finding, History, Limits, NodeId, Note, Outcome, Params, Process, Rng, Step, Time,
     Value, WorkerInfo, Workload,
 };
 
@@ -25,8 +26,8 @@ impl Simulation {
         Simulation { workload, params, workers }
     }
 
-    /// The history of a load of this many seconds and of the closing phase, and its finding. Each
-    /// call takes effect at its invocation.
+    /// The history of a load of this many seconds and of the closing phase, and the worst
+    /// finding of the checkers. Each call takes effect at its invocation.
     pub(crate) fn run(
         &self,
         seconds: u64,
@@ -36,6 +37,7 @@ impl Simulation {
         let mut processes: Vec<u32> = (0..workers).collect();
         let (mut events, mut rng) = (Vec::new(), Rng::new(1));
         let closing = (self.workload.closing, load + 2 * LATENCY, load + CLOSING_TIME);
+        events.push((Time(closing.1), Event::Note(Note::new(note::PHASE, note::CLOSING))));
         for (make, start, end) in [(self.workload.generator, 0, load), closing] {
             let infos = (0..workers).map(|worker| WorkerInfo { worker, workers, nodes: 3 });
             let begin = |info| (start, info, make(&self.params, info).unwrap());
@@ -63,7 +65,9 @@ impl Simulation {
         }
         events.sort_by_key(|(time, _)| *time);
         let history = History::from_events(events).unwrap();
-        let finding = (self.workload.checkers)(&self.params)[0].check(&history, &Limits::default());
+        let checkers = (self.workload.checkers)(&self.params);
+        let findings = checkers.iter().map(|checker| checker.check(&history, &Limits::default()));
+        let finding = findings.max_by_key(|finding| finding.verdict).unwrap();
         (history, finding)
     }
 }

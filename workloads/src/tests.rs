@@ -1,5 +1,8 @@
 //! Rules that every workload must follow.
 
+mod lost_writes;
+pub(crate) mod stores;
+
 use std::collections::BTreeMap;
 
 use danso_vocab::{

@@ -3,10 +3,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use danso_vocab::{Call, Finding, History, NodeId, Outcome, Time, Value, Verdict};
+use danso_vocab::{Call, Finding, History, NodeId, Outcome, Time, Verdict};
 
 use super::WORKLOAD;
 use crate::simulation::Simulation;
+use crate::tests::stores::Store;
+use crate::tests::stores::coordination::Leases;
 
 /// The seconds during which the first node does not answer.
 const OUTAGE: std::ops::Range<f64> = 4.0..10.0;
@@ -14,39 +16,19 @@ const OUTAGE: std::ops::Range<f64> = 4.0..10.0;
 /// Runs the workload. With `has_stale_leader`, the first node misses the renewals during its outage,
 /// and afterwards ends the leases that it knew before. Leases last `factor` times their TTL.
 fn run(has_stale_leader: bool, factor: u32) -> (History, Finding) {
-    // The expiry of each lease, in the cluster and on the first node.
-    let (mut leases, mut stale) = (BTreeMap::<Value, Time>::new(), BTreeMap::new());
-    let (mut keys, mut granted) = (BTreeMap::<Option<Value>, (Value, Value)>::new(), 0_i64);
+    let mut leases = Leases::new(Duration::from_secs(2) * factor);
+    // The leases that the first node knows.
+    let mut stale = BTreeMap::new();
     let mut store = |call: &Call, node: NodeId, now: Time| {
         if now.secs() < OUTAGE.start {
-            stale = leases.clone();
+            stale = leases.expiries.clone();
         } else if OUTAGE.contains(&now.secs()) && node == NodeId(1) {
             return Outcome::Info("timeout".into());
         }
-        let is_back = has_stale_leader && now.secs() >= OUTAGE.end;
-        leases.retain(|id, expiry| now < *expiry && !(is_back && stale.contains_key(id)));
-        let expiry = now + Duration::from_secs(2) * factor;
-        let lease = call.arg.get("lease").filter(|id| leases.contains_key(id)).cloned();
-        Outcome::Ok(match (&*call.f, lease) {
-            ("grant", _) => {
-                granted += 1;
-                leases.insert(granted.into(), expiry);
-                granted.into()
-            }
-            ("read", _) => {
-                let alive = keys.get(&call.key).filter(|(lease, _)| leases.contains_key(lease));
-                alive.map_or(Value::Nil, |(_, value)| value.clone())
-            }
-            ("renew", lease) => {
-                lease.and_then(|lease| leases.insert(lease, expiry)).is_some().into()
-            }
-            ("attach", Some(lease)) => {
-                keys.insert(call.key.clone(), (lease, call.arg.get("value").unwrap().clone()));
-                Value::Nil
-            }
-            (_, Some(lease)) => leases.remove(&lease).is_some().into(),
-            (_, None) => return Outcome::Fail("no-lease".into()),
-        })
+        if has_stale_leader && now.secs() >= OUTAGE.end {
+            leases.expiries.retain(|id, _| !stale.contains_key(id));
+        }
+        leases.apply(call, node, now)
     };
     Simulation::new(&WORKLOAD, &[], 6).run(12, &mut store)
 }
