@@ -63,8 +63,8 @@ SAGA = {
     "rows": "effects",
     "steps": [{"do": "charge", "undo": "refund"}],
 }
-WAIVERS = """saga-order compensation orphan-compensations failed-attempts saga-amounts lost-edits varying-fields
-unseen-effects repeated-calls outside-data:* durability panics leader-faults actions""".split()
+WAIVERS = """saga-order compensation orphan-compensations failed-attempts saga-amounts lost-edits lease-expiry
+varying-fields unseen-effects repeated-calls outside-data:* durability panics leader-faults actions""".split()
 # `{key}` and `WithKeys` are replaced in a test without keys.
 PATHS = {"add": "add/{key}/{value}", "read": "read/{key}"}
 

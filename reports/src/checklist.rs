@@ -54,7 +54,11 @@ impl Checklist {
         }));
         properties.extend(recovery(record));
         properties.extend(load(record));
-        Some(Checklist { sentence: sentence(record), properties })
+        let mut sentence = sentence(record);
+        if judgement.verdict == Verdict::Valid && !judgement.waived.is_empty() {
+            sentence += " Some checks were waived.";
+        }
+        Some(Checklist { sentence, properties })
     }
 }
 

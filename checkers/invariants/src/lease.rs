@@ -34,7 +34,9 @@ use danso_checkers_common::limits::CheckError;
 use danso_checkers_common::objects::objects;
 use danso_checkers_common::spec::{Spec, whole};
 use danso_vocab::words::counted_as;
-use danso_vocab::{Checker, Finding, History, Limits, Op, ParamSpec, Time, UnknownCause};
+use danso_vocab::{
+    Checker, Finding, History, Limits, Op, ParamSpec, Property, Time, UnknownCause, Verdict,
+};
 
 use self::key::Key;
 use self::lives::Leases;
@@ -137,10 +139,16 @@ impl Checker for Lease {
             return Finding::unknown(self.name(), why);
         }
         let mut builder = FindingBuilder::default();
-        let finding = self.judge(history, limits, &mut builder).unwrap_or_else(|error| {
+        let mut finding = self.judge(history, limits, &mut builder).unwrap_or_else(|error| {
             builder.undecided(|| error.into());
             builder.finish(self.name(), summary)
         });
+        if finding.verdict == Verdict::Valid
+            && finding.stats.get("expired").is_none_or(|it| *it == 0)
+        {
+            let why = "no key was seen to expire: lower params.ttl-ms, or raise load.time";
+            finding.unchecked.push(Property::LeaseExpiry.unchecked(why));
+        }
         KNOWN.check(history, fit, || finding)
     }
 }
@@ -156,7 +164,7 @@ fn summary(builder: &FindingBuilder) -> String {
         counted_as(renewals, "renewal", "renewals")
     );
     reason += &match expired {
-        0 => "; expiry was not checked, since no key was seen to expire".to_owned(),
+        0 => "; no key was seen to expire".to_owned(),
         _ => format!(
             ", and {} TTL",
             counted_as(expired, "key expired after its", "keys expired after their")

@@ -194,6 +194,12 @@ fn well_formed(finding: Finding) -> Finding {
 /// Asserts the verdict, or the names of all anomalies, and a part of the reason.
 #[track_caller]
 fn expect(finding: &Finding, result: &str, reason: &str) {
+    // A result such as `unchecked saga-order` is about that property of a valid finding.
+    if let Some(name) = result.strip_prefix("unchecked ") {
+        let mut own = finding.unchecked.iter().filter(|it| it.property.name() == name);
+        let is_found = own.any(|it| it.reason.contains(reason));
+        return assert!(finding.verdict == Verdict::Valid && is_found, "{finding:?}");
+    }
     let names: BTreeSet<&str> = finding.anomalies.iter().map(|it| &*it.name).collect();
     let found = match finding.verdict {
         Verdict::Invalid => names.into_iter().collect::<Vec<_>>().join(" "),

@@ -27,8 +27,8 @@ fn fields(run: &Observation) -> Fields<'_> {
     fields
 }
 
-/// Whether the values of a field in successive runs are ids, apart from constants: each occurs once, and
-/// numbers grow or are large.
+/// Whether the values of a field in successive runs are ids, apart from constants: each occurs once,
+/// texts are single words, and numbers grow or are large.
 fn are_ids(runs: &[&BTreeSet<&Value>]) -> bool {
     let is_constant = |value: &&Value| runs.iter().all(|run| run.contains(value));
     let own: Vec<Vec<&Value>> = runs
@@ -38,7 +38,16 @@ fn are_ids(runs: &[&BTreeSet<&Value>]) -> bool {
     let least =
         own.iter().filter_map(|run| run.iter().filter_map(|it| number(it)).reduce(f64::min));
     let all = own.concat();
-    BTreeSet::from_iter(&all).len() == all.len() && least.filter(|it| it.abs() < LARGE).is_sorted()
+    BTreeSet::from_iter(&all).len() == all.len()
+        && !all.iter().any(|it| is_document(it))
+        && least.filter(|it| it.abs() < LARGE).is_sorted()
+}
+
+/// Whether this is a text with several parts. It may contain an id, and any state beside that.
+fn is_document(value: &Value) -> bool {
+    value.str().is_some_and(|text| {
+        text.trim().contains(|c: char| c.is_whitespace() || "<{[,;&".contains(c))
+    })
 }
 
 impl SerialOrders<'_> {
@@ -95,5 +104,22 @@ impl SerialOrders<'_> {
                 && !is_below_id(path)
         };
         ignored.iter().filter(is_suspicious).cloned().collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_text_that_contains_an_id_is_not_an_id() {
+        let are_ids = |form: &str| {
+            let runs = ["k3x", "9qa", "f0z"].map(|id| Value::from(form.replace("ID", id)));
+            are_ids(&runs.each_ref().map(|value| BTreeSet::from([value])).each_ref())
+        };
+        assert!(["ID", "W/\"ID\"", "https://shop/orders/ID", "ID\n"].into_iter().all(are_ids));
+        assert!(
+            !["<a>ID</a><b>1</b>", "{\"ID\":1}", "ID has 2 tags", "ID,1"].into_iter().any(are_ids)
+        );
     }
 }

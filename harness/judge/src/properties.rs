@@ -33,8 +33,8 @@ pub(crate) fn judge(case: Case<'_>, ruling: &mut Ruling) {
         }
     }
     if case.plan.is_none() {
-        // A file has the sagas that happened. Only a test could have made some abort.
-        all.retain(|unchecked| unchecked.property != Property::Compensation);
+        // A file has what happened. Only a test could have made sagas abort, or leases expire.
+        all.retain(|it| !matches!(it.property, Property::Compensation | Property::LeaseExpiry));
     }
     all.sort_by(|a, b| {
         (a.property, &a.reason, &a.subject).cmp(&(b.property, &b.reason, &b.subject))
@@ -86,6 +86,7 @@ fn cause(property: Property) -> Cause {
         // Another run may check it.
         Property::SagaOrder
         | Property::Compensation
+        | Property::LeaseExpiry
         | Property::UnseenEffects
         | Property::LeaderFaults => Cause::Test,
         Property::Durability | Property::Actions | Property::CrashPoints | Property::Calls => {

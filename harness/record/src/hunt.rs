@@ -93,7 +93,7 @@ pub fn untried_points(property: Property, took: Duration) -> Unchecked {
     let what = if property == Property::Calls { "calls" } else { "crash points" };
     let needed = (took.as_secs().max(10) * 3).next_multiple_of(10);
     property.unchecked(format!(
-        "the hunt found {what}, but tried none of them: that needs about --budget {needed}s"
+        "the hunt has tried none of its {what}: that needs about --budget {needed}s"
     ))
 }
 

@@ -151,7 +151,9 @@ impl Doubt {
             "closing operations" => "if the system only needs more time, raise expect.deadline",
             "operations during faults" => "read the errors, or lower the ok-rate of the fault",
             "requested faults" | "postponed faults" | "named points" => "run the test for longer",
-            "effects of faults" => "make the fault longer, or aim it at nodes with traffic",
+            "effects of faults" => {
+                "raise schedule.lasts or the `for` of the fault, or aim it at nodes with traffic"
+            }
             "proxies" => "use --network switch",
             _ => return None,
         })

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use danso_vocab::words::joined;
-use danso_vocab::{Unchecked, Value, codec, property};
+use danso_vocab::{Property, Unchecked, Value, codec, property};
 
 use crate::notes::Recorded;
 
@@ -34,6 +34,13 @@ pub fn described(all: &[Unchecked]) -> String {
 
 /// The same, with the line or the option that waives them.
 pub fn with_waivers(all: &[Unchecked], has_test_file: bool) -> String {
+    // These have a key of their own, which says more than a waiver.
+    if all
+        .iter()
+        .all(|it| matches!(it.property, Property::OrphanCompensations | Property::VaryingFields))
+    {
+        return described(all);
+    }
     let waivers: BTreeSet<_> = all.iter().map(|it| it.waiver().to_string()).collect();
     let quoted =
         waivers.iter().take(MAX_NAMED).map(|it| codec::json::to_string(&Value::from(it.as_str())));

@@ -45,6 +45,8 @@ pub enum Property {
     SagaAmounts,
     /// Replicas keep every acknowledged edit.
     LostEdits,
+    /// The keys of a lease end when it expires.
+    LeaseExpiry,
     /// No race hides in a field that varies between serial runs.
     VaryingFields,
     /// No race hides in an effect that no read shows.

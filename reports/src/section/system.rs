@@ -75,7 +75,7 @@ fn reports(record: &Record<'_>) -> Option<Html> {
     (!all.is_empty()).then(|| {
         html! {
             h3 { "Panics and failures of sanitizers" }
-            p .none { "These do not change the verdict. A line that matches " code { "expect.logs-lack" } " is an anomaly." }
+            p .none { "A panic that no fault explains makes the run unknown. A line that matches " code { "expect.logs-lack" } " is an anomaly." }
             @for (i, (_, node, excerpt)) in all.iter().take(MAX_EXCERPTS).enumerate() {
                 details open[i < EXPANDED_EXCERPTS] { summary { (heading(*node, excerpt)) } (block(&lines(excerpt))) }
             }

@@ -88,6 +88,11 @@ pub(crate) struct Details {
 type Occurrence = (SagaIdx, Action, Option<Arc<str>>);
 
 impl Effect {
+    /// Says which value of which field shows that it failed.
+    pub(crate) fn set_failure(&mut self, field: Field, value: String) {
+        self.details.get_or_insert_default().failure.get_or_insert((field, value));
+    }
+
     fn occurrence(&self) -> Occurrence {
         (self.saga, self.action, self.item.clone())
     }

@@ -61,6 +61,11 @@ impl Draft {
         self.effect.uncertainty = why.max(self.effect.uncertainty);
     }
 
+    /// As [`Effect::set_failure`].
+    pub(super) fn set_failure(&mut self, field: &str, value: &str) {
+        self.effect.set_failure(Field::new(field), value.to_owned());
+    }
+
     /// Its action and its item.
     pub(super) fn subject(&self) -> (Action, Option<&str>) {
         (self.effect.action, self.effect.item.as_deref())

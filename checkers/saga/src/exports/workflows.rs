@@ -163,6 +163,9 @@ impl Histories {
             Attempt::Refused if task.was_retried => Attempt::Failed,
             attempt => attempt,
         };
+        if attempt == Attempt::Failed && !task.error_type.is_empty() {
+            draft.set_failure("error.type", &task.error_type);
+        }
         let (time, child) =
             (log.clock.span(task.start, task.end), task.child.clone().map(|it| it.1));
         Some(Step { draft, attempt, time, was_retried: task.was_retried, child })

@@ -7,11 +7,8 @@ use rustc_hash::FxHashSet;
 
 use super::case::{Case, Coverage, Gap, Proof};
 use super::rules::Ruling;
+use super::verdict::ROWS_ADVICE;
 use crate::effects::log::{Attempt, Effect};
-
-/// What decides the matter.
-pub(super) const ADVICE: &str = "set rows = \"effects\" in [saga] if a row records a real effect, or \
-                                 rows = \"requests\" if it may have changed nothing";
 
 /// The number of such compensations of a saga. One that moves a conserved amount leaves the saga
 /// undecided, unless its step may have happened.
@@ -40,7 +37,7 @@ pub(super) fn judge(case: &Case<'_>, evidence: &dyn Coverage, ruling: &mut Rulin
         {
             let (undo, step) = (table.name(undo.action), table.name(gap.action));
             ruling.doubt =
-                Some(format!("{undo} returned {quantity}, but there is no {step}; {ADVICE}"));
+                Some(format!("{undo} returned {quantity}, but there is no {step}; {ROWS_ADVICE}"));
         }
     }
     unmatched.len() as u64

@@ -8,11 +8,14 @@ use danso_vocab::{Finding, Property, Unchecked};
 
 use crate::effects::log::Log;
 use crate::judge::tally::AnomalyTally;
-use crate::judge::unmatched;
 use crate::table::{Action, SagaTable};
 
 /// The number of names or doubts that a reason lists.
 const MAX_LISTED: usize = 4;
+
+/// What decides whether a compensation needs its step.
+pub(super) const ROWS_ADVICE: &str = "set rows = \"effects\" in [saga] if a row records a real effect, or \
+                                      rows = \"requests\" if it may have changed nothing";
 
 /// What the evidence does not show, as clauses.
 #[derive(Clone, Default)]
@@ -135,10 +138,11 @@ impl Totals {
         if let Some(order) = self.orders.described() {
             let why = format!("{order}: {}", log.clock.why_unordered(table));
             // The timestamps that were not used may show an anomaly.
-            if self.orders.is_unchecked() || log.clock.is_distrusted() {
-                unchecked.push(Property::SagaOrder.unchecked(why + log.clock.order_advice()));
-            } else {
+            if !self.orders.is_unchecked() && !log.clock.is_distrusted() {
                 notes.insert(0, why);
+            } else if !log.clock.is_empty() || self.remarks.doubts.is_empty() {
+                // Otherwise a doubt may name the field that has the timestamps.
+                unchecked.push(Property::SagaOrder.unchecked(why + log.clock.order_advice()));
             }
         }
         let counts: Vec<(&str, u64)> = self.tally.counts().collect();
@@ -198,13 +202,14 @@ impl Totals {
         let has_compensations = table.steps.iter().any(|step| step.undo.is_some());
         if has_compensations && self.compensations == 0 && self.committed + self.aborted > 0 {
             all.push(Property::Compensation.unchecked(
-                "no saga compensated a step: let saga.start make some sagas fail after their first \
-                 step, as with { one-of = [\"\", \"sold-out\"] } in a field that your system obeys",
+                "no saga compensated a step: set start = { fail = { one-of = [false, true] } } in [saga], send \
+                 {value.fail|json} with the operation `start`, and let your system fail such sagas after \
+                 their first step",
             ));
         }
         if self.unmatched > 0 {
             let count = counted(self.unmatched, "compensation");
-            let reason = format!("{count} had no step: {}", unmatched::ADVICE);
+            let reason = format!("{count} had no step: {ROWS_ADVICE}");
             all.push(Property::OrphanCompensations.unchecked(reason));
         }
         for (action, sagas) in &self.unproven {
@@ -213,8 +218,11 @@ impl Totals {
             } else {
                 "was not compensated, and may have taken effect"
             };
-            let reason =
-                format!("a failed attempt of {sagas} {harm}{}", log.refusal_advice(table, *action));
+            let mut advice = log.refusal_advice(table, *action);
+            if advice.is_empty() {
+                advice += "; if a field marks the attempts that never take effect, set `refused` in `effect`";
+            }
+            let reason = format!("a failed attempt of {sagas} {harm}{advice}");
             all.push(Property::FailedAttempts.unchecked(reason).of(table.name(*action)));
         }
         all

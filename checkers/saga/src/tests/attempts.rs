@@ -53,8 +53,18 @@ fn only_a_refusal_rules_out_an_effect() {
         ("info", "book_flight book_hotel book_car?", "unknown", "book_car is required"),
         ("info", "book_flight book_hotel?", "incomplete-saga", ""),
         ("booked", "book_flight book_hotel book_car!", "lost-step", "was refused"),
-        ("booked", "book_flight book_hotel book_car cancel_car?", "valid", "may have reverted"),
-        ("cancelled", "book_flight book_hotel? cancel_flight", "valid", "may have taken effect"),
+        (
+            "booked",
+            "book_flight book_hotel book_car cancel_car?",
+            "unchecked failed-attempts",
+            "may have reverted",
+        ),
+        (
+            "cancelled",
+            "book_flight book_hotel? cancel_flight",
+            "unchecked failed-attempts",
+            "may have taken effect",
+        ),
         ("cancelled", "book_flight book_hotel cancel_hotel?", missing, "(in all 1 missing"),
         ("cancelled", "book_flight? book_hotel cancel_hotel", "wrong-step-order", ""),
     ] {
@@ -127,7 +137,11 @@ fn a_retriable_step_rules_out_an_abort() {
     let last = format!("{tried}, {confirm}");
     expect(&check(&last, "aborted", "try confirm"), "split-decision", "its retriable step confirm");
     expect(&check(&last, "info", "try confirm cancel"), "compensated-after-commit", "");
-    expect(&check(&last, "aborted", "try confirm? cancel"), "valid", "may have taken effect");
+    expect(
+        &check(&last, "aborted", "try confirm? cancel"),
+        "unchecked failed-attempts",
+        "may have taken effect",
+    );
     expect(&check(&format!("{confirm}, {tried}"), "aborted", "confirm try cancel"), "valid", "");
 }
 

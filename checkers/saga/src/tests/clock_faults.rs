@@ -69,10 +69,10 @@ fn run(steps: [&str; 4], begin: i64, faults: &[Fault], zone: i64) -> Finding {
 #[test]
 fn an_order_is_wrong_only_if_it_is_wrong_at_all_true_times() {
     let ahead = Fault { node: 1, from: 1_000, until: 2_000, by: 5_000, is_gradual: false };
-    expect(&run(RIGHT, 1_200, &[ahead], 0), "valid", "timestamps ambiguous");
+    expect(&run(RIGHT, 1_200, &[ahead], 0), "unchecked saga-order", "timestamps ambiguous");
     expect(&run(WRONG, 3_000, &[ahead], 0), "wrong-compensation-order", "");
     // The changed clock has shown these times too.
-    expect(&run(WRONG, 6_200, &[ahead], 0), "valid", "timestamps ambiguous");
+    expect(&run(WRONG, 6_200, &[ahead], 0), "unchecked saga-order", "timestamps ambiguous");
     // Local time would never fall into the period of a fault.
     expect(&run(RIGHT, 1_200, &[ahead], 3_600_000), "unknown", "declare max-skew");
 }

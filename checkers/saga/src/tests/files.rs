@@ -119,7 +119,11 @@ fn spans_are_effects_unless_they_failed() {
     assert_eq!(nested.stats["unordered-steps"], 0);
     expect(&traces(&[flight, hotel, "t 9 0 book_hotel 3 4", car]), "double-effect", "span 2 in");
     let (undo, failed) = ("t 4 0 cancel_flight 6 7", "t 2 0 book_hotel 2 3 failed");
-    expect(&traces(&[flight, failed, undo, cancelled]), "valid", "may have taken effect");
+    expect(
+        &traces(&[flight, failed, undo, cancelled]),
+        "unchecked failed-attempts",
+        "may have taken effect",
+    );
     expect(
         &traces(&[flight, hotel, undo, cancelled]),
         "missing-compensation",

@@ -168,20 +168,20 @@ fn timestamps_need_one_clock_or_a_skew() {
     let forward = |keys: &str| run(trip(keys), "cancelled", rows("s", 0, FORWARD));
     expect(
         &forward(""),
-        "unknown",
+        "unchecked saga-order",
         "the order of compensations in 1 saga and of steps in 1 saga was not",
     );
-    expect(&forward("max-skew = \"1s\""), "valid", "less than max-skew = 1 s");
+    expect(&forward("max-skew = \"1s\""), "unchecked saga-order", "less than max-skew = 1 s");
     // Whole seconds that differ by one may be a moment apart.
-    expect(&forward("max-skew = \"1ms\""), "valid", "plus their resolution");
+    expect(&forward("max-skew = \"1ms\""), "unchecked saga-order", "plus their resolution");
     let slow = [rows("s", 0, "book_flight book_hotel cancel_flight"), rows("s", 4, "cancel_hotel")];
     let slow = |keys: &str| run(trip(keys), "cancelled", slow.concat());
     expect(&slow("max-skew = \"1s\""), "wrong-compensation-order", "");
-    expect(&slow("max-skew = \"1001ms\""), "valid", "was not checked");
+    expect(&slow("max-skew = \"1001ms\""), "unchecked saga-order", "was not checked");
     expect(&forward("max-skew = \"1h\"\nshared-clock = true"), "wrong-compensation-order", "");
     let mut faulty = Recorder::new(trip("shared-clock = true"));
     faulty.start("s", "cancelled").note("clock-bump", "").closing().effects(rows("s", 0, FORWARD));
-    expect(&faulty.finding(), "unknown", "the run has clock faults; declare max-skew");
+    expect(&faulty.finding(), "unchecked saga-order", "the run has clock faults; declare max-skew");
 }
 
 #[test]
@@ -200,11 +200,12 @@ fn rows_and_timestamps_have_many_forms() {
     for (a, b, why) in [
         ("2023-11-14T22:13:20.75Z", "2023-11-14 22:13:20", "too coarse"),
         ("2023-11-14 22:13:21", "2023-11-14T22:13:20.75Z", "too coarse"),
-        ("red", "blue", "ignored the field `/2`"),
+        ("red", "blue", "no timestamps in `/at`"),
         ("", "", "no timestamps in `/at`"),
     ] {
-        expect(&run(two(), "committed", format!("s,a,{a}\ns,b,{b}")), "valid", why);
+        expect(&run(two(), "committed", format!("s,a,{a}\ns,b,{b}")), "unchecked saga-order", why);
     }
+    expect(&run(two(), "committed", "s,a,red\ns,b,blue"), "valid", "ignored the field `/2`");
     for (a, why) in [("1700000000", "does not fit the dates"), ("soon", "cannot be read as a time")]
     {
         expect(&run(two(), "committed", format!("s,a,{a}\ns,b,5")), "unknown", why);
@@ -260,10 +261,14 @@ fn quantities_are_conserved() {
         violated,
         "more was taken than there was",
     );
-    expect(&check("committed", "", &after("100"), moved), "valid", "may have changed while");
+    expect(
+        &check("committed", "", &after("100"), moved),
+        "unchecked saga-amounts",
+        "may have changed while",
+    );
     expect(
         &check("committed", moved, "{}", moved),
-        "valid",
+        "unchecked saga-amounts",
         "has no map of amounts in `/balances`",
     );
     let (lost, short) = ("s,debit,1,5,ann\ns,credit,2,4,bob", "s,debit,1,5,ann\ns,refund,2,4,ann");

@@ -198,7 +198,7 @@ fn starts_in_whole_milliseconds_may_be_rounded_down() {
         ("10000 15900", "15500 20000"),
         ("10000 10100", "10300 10500"),
     ] {
-        expect(&with(flight, hotel), "valid", "was not checked");
+        expect(&with(flight, hotel), "unchecked saga-order", "was not checked");
     }
 }
 

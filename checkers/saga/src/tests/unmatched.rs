@@ -46,7 +46,12 @@ fn a_refund_needs_its_charge_if_rows_are_effects() {
             "unknown",
             r#"rows = "effects" in [saga] if a row records a real effect, or rows = "requests""#,
         ),
-        ("", 0, "valid", r#"1 compensation had no step, which rows = "effects""#),
+        (
+            "",
+            0,
+            "unchecked orphan-compensations",
+            r#"1 compensation had no step: set rows = "effects""#,
+        ),
     ] {
         let keys = format!("{keys}\nexport = 'complete'");
         expect(&file(&keys, "reserve refund release aborted", amount), result, reason);
@@ -78,5 +83,5 @@ fn each_item_needs_its_own_step() {
     let rows = Vec::from_iter(rows);
     let check = |keys: &str| check_file(table(&format!("{keys}\n{steps}")), &rows, false);
     expect(&check("rows = 'effects'"), "orphan-compensation", "(item b)");
-    expect(&check(""), "valid", "1 compensation had no step");
+    expect(&check(""), "unchecked orphan-compensations", "1 compensation had no step");
 }

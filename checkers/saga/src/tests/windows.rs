@@ -272,7 +272,7 @@ fn zeros_may_hide_a_coarse_clock() {
     };
     expect(&check("", "03.001"), "wrong-step-order", "317 ms");
     expect(&check("", "03.000"), "unknown", "max-skew");
-    expect(&check("max-skew = \"1s\"", "03.000"), "valid", "was not checked");
+    expect(&check("max-skew = \"1s\"", "03.000"), "unchecked saga-order", "was not checked");
 }
 
 #[test]

@@ -215,6 +215,7 @@ fn the_page_has_exactly_the_fields_of_results() {
     let mut judgement = Judgement {
         explanations: vec![explanation],
         doubts: vec![Doubt::undecided("why")],
+        waived: vec![danso_vocab::Property::OutsideData.unchecked("why").of("a.log")],
         ..results
     };
     for (expectation, absent) in

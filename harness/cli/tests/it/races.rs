@@ -131,7 +131,7 @@ fn a_held_commit_shows_a_lost_update_and_its_twins_are_valid() {
 }
 
 #[test]
-fn a_held_reply_shows_a_read_skew_and_a_repeated_write_gets_a_warning() {
+fn a_held_reply_shows_a_read_skew_and_a_repeated_write_is_a_doubt() {
     let (_turn, Some(dir)) = (turn(), bank()) else { return };
     let mut test = "extends = 'bank.toml'\nworkload.pairs.only = [['deposit', 'deposit'], ['deposit', 'double'], ['close', 'close']]\n".to_owned();
     for op in ["double", "close"] {
@@ -140,10 +140,10 @@ fn a_held_reply_shows_a_read_skew_and_a_repeated_write_gets_a_warning() {
         );
     }
     std::fs::write(dir.path().join("more.toml"), test).unwrap();
-    danso(dir.path(), "run more.toml")
+    danso(dir.path(), "run more.toml --json")
         .exits(1)
-        .says("more often than any serial order")
-        .says("trials of close twice");
+        .says("trials of close twice made this call more often than any serial order")
+        .says("repeated-calls: ");
     danso(dir.path(), "check danso-runs/latest")
         .exits(1)
         .says("Impossible state")

@@ -9,6 +9,26 @@ const TESTS: &str = r#"mkdir t; for name in a b c; do
 done"#;
 
 #[test]
+fn a_hunt_must_have_tried_a_crash_point_in_some_shard() {
+    let dir = tempfile::tempdir().unwrap();
+    for (is_tried, code) in [(false, 2), (true, 0)] {
+        for index in [1, 2] {
+            let hunt = serde_json::json!({
+                "format": 1, "name": "db", "seed": index, "reproduce": "", "started": "", "took_ms": 30_000,
+                "over": true, "verdict": "valid", "reason": "", "found": [],
+                "shard": {"index": index, "count": 2, "fingerprint": 7},
+                "tried_points": {"crash-points": is_tried && index == 2},
+            });
+            let folder = dir.path().join(index.to_string());
+            std::fs::create_dir_all(&folder).unwrap();
+            std::fs::write(folder.join("hunt.json"), hunt.to_string()).unwrap();
+        }
+        let merged = shell(dir.path(), "$DANSO report 1 2");
+        assert_eq!(merged.exits(code).out.contains("--budget 90s"), !is_tried);
+    }
+}
+
+#[test]
 fn only_a_whole_suite_passes() {
     let (_turn, dir) = (turn(), tempfile::tempdir().unwrap());
     let run = |script: &str| shell(dir.path(), script);

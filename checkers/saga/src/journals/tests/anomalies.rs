@@ -28,9 +28,10 @@ fn shows(story: Story, names: &[&str]) {
 fn a_sound_business_is_valid() {
     let finding = business().finding();
     assert_eq!(finding.verdict, Verdict::Valid, "{finding:?}");
-    let want = "2 sagas committed and 2 were compensated, with 2 compensations; conservation was not \
-                checked for inventory, payment and shipping, since no `state` was read";
-    assert_eq!(finding.reason, want);
+    assert_eq!(finding.reason, "2 sagas committed and 2 were compensated, with 2 compensations");
+    let [unchecked] = &finding.unchecked[..] else { panic!("{finding:?}") };
+    let want = "conservation was not checked for inventory, payment and shipping, since no `state` was read";
+    assert_eq!(unchecked.reason, want);
 }
 
 #[test]

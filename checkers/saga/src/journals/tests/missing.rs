@@ -3,6 +3,7 @@
 
 use danso_checkers_common::testing::events_of;
 use danso_testing::random::{cases, seed};
+use danso_vocab::Property;
 use danso_vocab::{Event, Finding, History, Limits, Note, Rng, Time, Value, Verdict};
 
 use super::story::{Story, names};
@@ -36,19 +37,23 @@ fn compensated(order: [usize; 2]) -> Story {
 }
 
 #[track_caller]
-fn is_valid(finding: &Finding, words: &str) {
+fn leaves_unchecked(finding: &Finding, words: &str) {
     assert_eq!(finding.verdict, Verdict::Valid, "{}", finding.reason);
-    assert!(finding.reason.contains(words), "{}", finding.reason);
+    assert!(finding.unchecked.iter().any(|it| it.reason.contains(words)), "{finding:?}");
+}
+
+fn has_checked(finding: &Finding, property: Property) -> bool {
+    finding.verdict == Verdict::Valid && finding.unchecked.iter().all(|it| it.property != property)
 }
 
 #[test]
 fn the_verdict_says_if_the_order_is_unknown() {
-    let words = "the order of compensations was not checked in 1 saga, nor that of steps in 2";
+    let words = "the order of compensations in 1 saga and of steps in 2 sagas was not checked";
     for order in [[0, 1], [1, 0]] {
-        is_valid(&timed(compensated(order), |_, _| Value::Nil).finding(), words);
-        is_valid(&timed(compensated(order), |_, _| 7.into()).finding(), words);
+        leaves_unchecked(&timed(compensated(order), |_, _| Value::Nil).finding(), words);
+        leaves_unchecked(&timed(compensated(order), |_, _| 7.into()).finding(), words);
     }
-    assert!(!compensated([1, 0]).finding().reason.contains("the order of"));
+    assert!(has_checked(&compensated([1, 0]).finding(), Property::SagaOrder));
 }
 
 #[test]
@@ -61,10 +66,7 @@ fn timestamps_prove_the_order() {
     ];
     for at in forms {
         let right = timed(compensated([1, 0]), at).finding();
-        assert!(
-            right.verdict == Verdict::Valid && !right.reason.contains("the order of"),
-            "{right:?}"
-        );
+        assert!(has_checked(&right, Property::SagaOrder), "{right:?}");
         let wrong = timed(compensated([0, 1]), at).finding();
         assert_eq!(names(&wrong), ["wrong-compensation-order"]);
         let want = "saga s2: release came before refund, by their timestamps";
@@ -79,25 +81,28 @@ fn timestamps_of_clocks_that_may_disagree_prove_nothing() {
     events.insert(0, (Time::ZERO, Event::Note(Note::new("clock", ()))));
     let checker = sagas(Definition::orders(std::time::Duration::from_secs(1)));
     let finding = checker.check(&History::from_events(events).unwrap(), &Limits::default());
-    is_valid(&finding, "since the history has clock faults");
-    is_valid(&timed(wrong(), |_, n| (100 - n).into()).finding(), "they go back in the journal of");
-    is_valid(
+    leaves_unchecked(&finding, "since the history has clock faults");
+    leaves_unchecked(
+        &timed(wrong(), |_, n| (100 - n).into()).finding(),
+        "they go back in the journal of",
+    );
+    leaves_unchecked(
         &timed(wrong(), |_, _| "noon".into()).finding(),
         "noon is neither a number nor a date",
     );
     let mixed = |service: usize, n: i64| (n + [1_700_000_000, 0, 0][service]).into();
-    is_valid(&timed(wrong(), mixed).finding(), "only some of them count from 1970");
+    leaves_unchecked(&timed(wrong(), mixed).finding(), "only some of them count from 1970");
     // One service has whole seconds.
     let coarse =
         |service: usize, n: i64| [1_700_000_000, 1_700_000_000_000 + n][service % 2].into();
-    is_valid(&timed(compensated([1, 0]), coarse).finding(), "was not checked");
+    leaves_unchecked(&timed(compensated([1, 0]), coarse).finding(), "was not checked");
     // The clock of payment is behind, as the decider's records show.
     let mut skewed = compensated([1, 0]);
     edit(&mut skewed, |service, fields| {
         let at = fields["after"].int().unwrap() + [100, 50, 100][service];
         fields.insert("at".into(), at.into());
     });
-    is_valid(&skewed.finding(), "with 2 compensations");
+    assert!(has_checked(&skewed.finding(), Property::SagaOrder));
 }
 
 /// Two committed sagas and a compensated one, with correct states.
@@ -120,14 +125,14 @@ fn accounted() -> Story {
 
 #[test]
 fn a_missing_field_is_named() {
-    assert!(accounted().finding().reason.ends_with("with 2 compensations"));
+    assert!(has_checked(&accounted().finding(), Property::SagaAmounts));
     let mut story = accounted();
     edit(&mut story, |_, fields| drop(fields.remove("quantity")));
-    is_valid(&story.finding(), "`quantity` in the journal of inventory");
+    leaves_unchecked(&story.finding(), "`quantity` in the journal of inventory");
     for empty in [Value::Nil, Value::from_entries([])] {
         let mut story = accounted();
         story.states[0].1 = empty;
-        is_valid(
+        leaves_unchecked(
             &story.finding(),
             "`initial`, `reserved`, `sold` and `stock` in the state of inventory",
         );
@@ -143,8 +148,8 @@ fn a_missing_field_hides_only_what_it_can_explain() {
         state.insert("reserved".into(), Value::from_entries([("widget-1", reserved.into())]));
         story.finding()
     };
-    is_valid(&with(1), "`sold` in the state of inventory");
-    assert!(with(4).reason.ends_with("with 2 compensations"));
+    leaves_unchecked(&with(1), "`sold` in the state of inventory");
+    assert!(has_checked(&with(4), Property::SagaAmounts));
     assert_eq!(names(&with(5)), ["conservation-violated"]);
 }
 

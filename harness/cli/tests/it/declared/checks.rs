@@ -42,8 +42,9 @@ fn a_system_that_reports_nothing_wrong_is_valid() {
         run = "test -e ids.sh && test -e {data}/ready && test {node:1.id} = 1"
     "#;
     let dir = scripted(&format!("{NODE}{checks}"));
-    let said = danso(dir.path(), &["run", "t.toml"]);
-    said.exits(0).says("the checks `history`, `check 2` hold").says("n1 logged a Rust panic");
+    danso(dir.path(), &["run", "t.toml"]).exits(2).says("add waive = [\"panics\"] to [expect]");
+    let said = danso(dir.path(), &["run", "t.toml", "--set", "expect.waive=panics"]);
+    said.exits(0).says("the checks `history`, `check 2` hold").says("waived: panics");
     said.says("never held: `a <b>claim</b>`");
     assert_eq!(processes(dir.path().to_str().unwrap()), [] as [std::path::PathBuf; 0]);
     let report = read(latest(dir.path()).join("report.html"));

@@ -99,11 +99,10 @@ fn isolated(more: &str, wrapper: &str, command: &str) -> Ran {
     let said = shell(at, &format!("export RUN='{command}'; {wrapper} bash -e machine.sh"));
     let run = latest(at);
     // The restarted node writes to `/tmp`, which a fault of its disk does not reach.
-    let is_expected: Vec<_> =
-        warnings(&run).iter().map(|it| it.contains("n2 wrote /tmp/")).collect();
+    let is_missed = !notes(&run, "unchecked").is_empty();
     assert_eq!(
-        is_expected,
-        vec![true; usize::from(more == DISK_AND_CLOCK)],
+        (is_missed, warnings(&run)),
+        (more == DISK_AND_CLOCK, vec![]),
         "{}{}",
         said.out,
         said.err
@@ -173,7 +172,11 @@ fn so_do_nodes_of_another_user_with_disks_and_clocks() {
     if is_root() {
         let run = "$DANSO run t.toml --time 2s --set target.user=nobody \
             --set target.env.PATH=/usr/bin:/bin";
-        isolated(DISK_AND_CLOCK, SYSTEMD, run).exits(0).says("clock n1");
+        let run = format!("{run} --set expect.waive=outside-data:danso*-own");
+        isolated(DISK_AND_CLOCK, SYSTEMD, &run)
+            .exits(0)
+            .says("clock n1")
+            .says("waived: outside-data");
     }
 }
 

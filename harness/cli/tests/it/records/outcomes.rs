@@ -6,13 +6,13 @@ use serde_json::json;
 
 use crate::harness::{Ran, danso};
 
-/// Checks a file against a saga of the steps `a`, `b` and `c`, with these further keys.
+/// Checks a file against a saga of the steps `a`, `b` and `c`, with these further keys. Most rows have no times.
 fn check_saga(name: &str, text: &str, keys: &str) -> Ran {
     let dir = tempfile::tempdir().unwrap();
     let steps = ["a", "b", "c"].map(|it| format!("{{ do = '{it}', undo = 'un{it}' }}")).join(",");
     write(dir.path().join("t.toml"), format!("[saga]\n{keys}\nsteps = [{steps}]")).unwrap();
     write(dir.path().join(name), text).unwrap();
-    danso(dir.path(), &["check", name, "--saga", "t.toml"])
+    danso(dir.path(), &["check", name, "--saga", "t.toml", "--waive", "saga-order"])
 }
 
 #[test]
@@ -65,19 +65,20 @@ fn a_flag_is_questioned_beside_a_status_until_it_is_declared() {
 
 #[test]
 fn a_step_that_timed_out_needs_its_compensation() {
-    for (failure, code) in [
-        ("TIMED_OUT,", 2),
-        ("504,", 2),
-        ("460,", 2),
-        ("FAILED,context deadline exceeded", 2),
-        ("FAILED,no rooms", 0),
+    let timed_out = "b timed out and may have taken effect";
+    for (failure, doubt) in [
+        ("TIMED_OUT,", timed_out),
+        ("504,", timed_out),
+        ("460,", timed_out),
+        ("FAILED,context deadline exceeded", timed_out),
+        ("FAILED,no rooms", "--waive \"failed-attempts: b\""),
     ] {
-        for (undo, code) in [("", code), ("s,unb,ok,\n", 0)] {
+        for (undo, code, words) in [("", 2, doubt), ("s,unb,ok,\n", 0, "waived: saga-order")] {
             let rows = format!(
                 "saga,step,status,why\ns,a,ok,\ns,b,{failure}\n{undo}s,una,ok,\ns,aborted,ok,\n"
             );
-            check_saga("rows.csv", &rows, "export = 'complete'\neffect.done.status = 'ok'")
-                .exits(code);
+            let keys = "export = 'complete'\nrows = 'requests'\neffect.done.status = 'ok'";
+            check_saga("rows.csv", &rows, keys).exits(code).says(words);
         }
     }
 }

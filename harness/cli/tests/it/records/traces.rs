@@ -198,13 +198,15 @@ fn a_part_of_a_workflow_is_never_invalid() {
     }
     let mut reused = [histories(&["booked"]), histories(&["no-car"])].concat();
     reused[1]["events"][0][STARTED]["workflowId"] = "booked".into();
-    check(&trips(), &reused).exits(0).says("1 saga committed and 1 aborted");
+    check(&table("saga = 'trip', refused = { 'error.type' = 'SoldOut' }"), &reused)
+        .exits(0)
+        .says("1 saga committed and 1 aborted");
 }
 
 #[test]
 fn the_table_gives_errors_and_ends_of_workflows_a_meaning() {
     let no_car = histories(&["no-car"]);
-    check(&trips(), &no_car).exits(0).says("may have taken effect");
+    check(&trips(), &no_car).exits(2).says("may have taken effect").says("SoldOut");
     let refused = check(&table("refused = { 'error.type' = 'SoldOut' }"), &no_car);
     assert!(!refused.exits(0).out.contains("may have taken effect"));
     let aborts = trips().replace("cancelled", "WorkflowExecutionTerminated");

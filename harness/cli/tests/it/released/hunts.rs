@@ -118,7 +118,8 @@ fn a_hunt_continues_from_a_stored_corpus() {
         };
         let before = known();
         let hunt = "hunt probe --faults kill,pause --time 2s --rate 20 --budget 3s --corpus corpus";
-        let hunt = format!("DANSO_LOAD_OPS=30 $DANSO {hunt} --seed 3");
+        let hunt =
+            format!("DANSO_LOAD_OPS=30 $DANSO {hunt} --seed 3 --set expect.waive=crash-points");
         conclusive(|| shell(dir.path(), &hunt)).exits(0);
         let after = known();
         assert!(!before.is_empty() && before.keys().all(|point| after.contains_key(point)));
@@ -131,8 +132,8 @@ fn a_hunt_keeps_the_calls_of_a_stored_corpus() {
         let (_turn, dir) = (turn(), copy(release));
         let corpus = || read_json(&dir.path().join("calls-corpus/fixed/corpus.json"));
         let before = corpus();
-        let hunt =
-            "$DANSO hunt calls/fixed.toml --budget 20s --jobs 1 --corpus calls-corpus --seed 3";
+        let hunt = "$DANSO hunt calls/fixed.toml --budget 20s --jobs 1 --corpus calls-corpus --seed 3 \
+             --set expect.waive=crash-points";
         let ran = conclusive(|| shell(dir.path(), hunt));
         if ran.lacks_fault() {
             return;

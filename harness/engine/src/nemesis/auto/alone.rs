@@ -94,3 +94,35 @@ impl Planner<'_> {
         Ok(())
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use danso_sandbox::network::Backend;
+
+    use super::super::auto;
+    use super::*;
+    use crate::nemesis::{Capabilities, NEMESES};
+    use crate::target::roles::Roles;
+
+    #[test]
+    fn each_role_has_each_named_outage_alone_and_a_short_load_has_the_kills() {
+        let mut capabilities = Capabilities::new(Backend::Switch, true, Vec::new());
+        capabilities.roles = Roles::new(["db", "api", "api"].map(str::to_owned).into());
+        let nodes = Vec::from_iter(NodeId::all(3));
+        let style = Style { required: vec![PARTITION, "pause", KILL], ..Style::default() };
+        let kinds = NEMESES.iter().copied().filter(|it| style.required.contains(&it.kind()));
+        let kinds = Vec::from_iter(kinds);
+        for (seconds, fitting) in [(30, 6), (8, 2)] {
+            let load = Duration::from_secs(seconds);
+            let context = DrawContext { nodes: &nodes, capabilities: &capabilities, load };
+            let outages = wanted(&style, &[], &context);
+            assert_eq!((outages.len(), outages[0].kind, outages[1].kind), (6, KILL, KILL));
+            for seed in 0..100 {
+                let schedule = auto(&kinds, &style, &context, &mut Rng::new(seed)).unwrap();
+                for outage in &outages[..fitting] {
+                    assert!(outage.is_in(&schedule, &context), "seed {seed}, {load:?}: {outage:?}");
+                }
+            }
+        }
+    }
+}

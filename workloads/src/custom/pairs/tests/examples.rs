@@ -79,13 +79,10 @@ fn a_verdict_names_what_it_ignored_and_never_saw() {
     let design = Design { hides_total: true, noise: 511, ..Design::default() };
     let (finding, _) = judged(&design, 1, |_| {});
     assert_eq!(finding.verdict, Verdict::Valid, "{finding:?}");
-    for text in [
-        "of 10 pairs ended as in some serial order",
-        "look never showed the effect of add;",
-        "updated",
-    ] {
+    for text in ["of 10 pairs ended as in some serial order", "updated"] {
         assert!(finding.reason.contains(text), "{finding:?}");
     }
+    assert_eq!(waivers(&finding), ["unseen-effects: add"]);
     assert!(finding.stats.contains_key("ignored look.body.notes[].id"));
     assert_eq!(judged(&design, 1, only("add")).0.verdict, Verdict::Unknown);
 }
@@ -159,12 +156,16 @@ fn an_argument_from_another_operation_gets_that_call_first() {
     assert_eq!(finding.anomalies[0].ops.len(), 4, "{finding:?}");
 }
 
+fn waivers(finding: &Finding) -> Vec<String> {
+    finding.unchecked.iter().map(|it| it.waiver().to_string()).collect()
+}
+
 fn warnings(finding: &Finding) -> String {
     finding.stats.keys().filter_map(|it| it.strip_prefix("warning ")).collect()
 }
 
 #[test]
-fn a_field_that_only_another_operation_makes_vary_is_compared_and_gets_a_warning() {
+fn a_field_that_only_another_operation_makes_vary_is_compared_and_must_be_ignored_by_name() {
     let design = Design { pays_bonus: true, noise: 0b10_1011, ..with("add", Conflict::Overwrite) };
     let pairs = |table: &mut serde_json::Value| {
         table["pairs"] = json!({ "only": [["add", "add"], ["claim", "note"]] })
@@ -174,11 +175,7 @@ fn a_field_that_only_another_operation_makes_vary_is_compared_and_gets_a_warning
         finding.verdict == Verdict::Invalid && finding.reason.contains("look.body.total"),
         "{finding:?}"
     );
-    assert!(
-        warnings(&finding).ends_with("workload.ignore: look.body.total"),
-        "{}",
-        warnings(&finding)
-    );
+    assert_eq!(waivers(&finding), ["varying-fields: look.body.total"]);
     let (finding, _) = judged(&design, 1, |table| {
         pairs(table);
         table["ignore"] = json!(["look.body.total", "look.totl"]);
@@ -187,6 +184,7 @@ fn a_field_that_only_another_operation_makes_vary_is_compared_and_gets_a_warning
         finding.verdict == Verdict::Valid && finding.stats.contains_key("ignored look.body.total"),
         "{finding:?}"
     );
+    assert_eq!(finding.unchecked, []);
     assert_eq!(warnings(&finding), "no result has look.totl, which `ignore` names");
 }
 
