@@ -18,6 +18,7 @@ mod examined;
 pub mod expectation;
 pub mod explanation;
 mod faults;
+mod hidden;
 mod late;
 mod liveness;
 mod onset;

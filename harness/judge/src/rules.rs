@@ -11,9 +11,9 @@ use self::Method::{Adds, Changes, Coverage, Examines, FinalGaps, Gaps, Retracts,
 use crate::case::Case;
 use crate::examined::Examined;
 use crate::{
-    availability, closing, connections, coverage, crashes, effects, late, outcomes, pairs, points,
-    postponed, properties, recovery, renames, requested, restarts, shared_mounts, syncs, system,
-    tested, unchanged, unchecked, unrecorded,
+    availability, closing, connections, coverage, crashes, effects, hidden, late, outcomes, pairs,
+    points, postponed, properties, recovery, renames, requested, restarts, shared_mounts, syncs,
+    system, tested, unchanged, unchecked, unrecorded,
 };
 
 /// How a rule works, and to what it applies.
@@ -39,6 +39,7 @@ enum Method {
 const RULES: &[(&str, Cause, Method)] = &[
     ("late effects", System, Changes(late::judge)),
     ("checkers", Test, Changes(|case, all| annotate(case, all))),
+    ("hidden values", Evidence, Retracts(hidden::judge)),
     ("nothing compared", Test, Adds(system::unchecked)),
     ("nothing changed", System, Adds(unchanged::judge)),
     ("checks, logs and assertions", System, Examines(system::examine)),
@@ -200,6 +201,7 @@ mod tests {
         assert_eq!(
             Vec::from_iter(others),
             [
+                "hidden values",
                 "unseen syncs",
                 "availability",
                 "recovery",

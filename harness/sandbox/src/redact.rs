@@ -1,7 +1,8 @@
 //! Replaces secrets in text by the names of the environment variables that they came from.
 //!
 //! Text may have been cut before it gets here, by a server or by danso, so every `WINDOW`
-//! consecutive bytes of a secret are replaced on their own.
+//! consecutive bytes of a secret are replaced on their own. But checkers compare results, and a
+//! password often contains ordinary words. So results lose only whole secrets.
 
 use std::borrow::Cow;
 use std::collections::HashMap;
@@ -26,16 +27,8 @@ pub struct Secrets {
     windows: HashMap<[u8; WINDOW], Arc<str>>,
     /// Secrets shorter than a window, which are only found whole.
     short: HashMap<Vec<u8>, Arc<str>>,
-}
-
-/// Which secrets to search for.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Search {
-    /// Short ones too.
-    All,
-    /// Checkers compare results, so a short secret that equals a value by chance must not change
-    /// it.
-    Long,
+    /// The secrets that results lose, the longest first. No two have the same replacement.
+    whole: Vec<(String, String)>,
 }
 
 impl Secrets {
@@ -48,17 +41,47 @@ impl Secrets {
         for window in secret.array_windows() {
             self.windows.entry(*window).or_insert_with(|| replacement.clone());
         }
+        let Ok(secret) = str::from_utf8(secret) else { return };
+        let is_number = secret.trim_matches('"').parse::<f64>().is_ok();
+        if secret.len() >= WINDOW
+            && !is_number
+            && self.whole.iter().all(|(known, _)| known != secret)
+        {
+            let other_forms = self
+                .whole
+                .iter()
+                .filter(|(_, it)| it.starts_with(&format!("{{env:{name}|")))
+                .count();
+            let is_first = self.whole.iter().all(|(_, it)| *it != *replacement);
+            let own = if is_first {
+                replacement.to_string()
+            } else {
+                format!("{{env:{name}|form-{}}}", other_forms + 2)
+            };
+            let position = self.whole.partition_point(|(known, _)| known.len() >= secret.len());
+            self.whole.insert(position, (secret.to_owned(), own));
+        }
+    }
+
+    /// A text of a result without the secrets that it contains whole. Different texts stay different.
+    pub fn result<'a>(&self, text: &'a str) -> Cow<'a, str> {
+        let mut text = Cow::Borrowed(text);
+        for (secret, replacement) in &self.whole {
+            if text.contains(secret) {
+                text = text.replace(secret, replacement).into();
+            }
+        }
+        text
     }
 
     /// The ranges to replace, in order. They do not overlap, and do not divide a UTF-8 sequence.
-    fn find(&self, text: &[u8], search: Search) -> Vec<(Range<usize>, &str)> {
+    fn find(&self, text: &[u8]) -> Vec<(Range<usize>, &str)> {
         let mut found: Vec<(Range<usize>, &str)> = Vec::new();
         for at in 0..text.len() {
             let rest = &text[at..];
             let long = rest.first_chunk().and_then(|window| self.windows.get(window));
             let short = || {
-                let all = self.short.iter().filter(|_| search == Search::All);
-                let here = all.filter(|(secret, _)| rest.starts_with(secret));
+                let here = self.short.iter().filter(|(secret, _)| rest.starts_with(secret));
                 here.map(|(secret, replacement)| (secret.len(), replacement)).max()
             };
             let Some((length, replacement)) = long.map(|it| (WINDOW, it)).or_else(short) else {
@@ -74,8 +97,8 @@ impl Secrets {
     }
 
     /// The text without secrets; `None` if it has none.
-    fn replace(&self, text: &[u8], search: Search) -> Option<Vec<u8>> {
-        let found = Some(self.find(text, search)).filter(|found| !found.is_empty())?;
+    fn replace(&self, text: &[u8]) -> Option<Vec<u8>> {
+        let found = Some(self.find(text)).filter(|found| !found.is_empty())?;
         let (mut out, mut from) = (Vec::with_capacity(text.len()), 0);
         for (range, replacement) in found {
             out.extend_from_slice(&text[from..range.start]);
@@ -89,8 +112,8 @@ impl Secrets {
     }
 
     /// The text without these secrets.
-    pub fn text<'a>(&self, text: &'a str, search: Search) -> Cow<'a, str> {
-        match self.replace(text.as_bytes(), search) {
+    pub fn text<'a>(&self, text: &'a str) -> Cow<'a, str> {
+        match self.replace(text.as_bytes()) {
             Some(bytes) => String::from_utf8_lossy(&bytes).into_owned().into(),
             None => text.into(),
         }
@@ -121,7 +144,7 @@ pub fn register(name: &str, secret: &str) {
 
 /// The text without secrets.
 pub fn text(text: &str) -> Cow<'_, str> {
-    with_secrets(|secrets| secrets.text(text, Search::All)).unwrap_or(text.into())
+    with_secrets(|secrets| secrets.text(text)).unwrap_or(text.into())
 }
 
 /// Removes the secrets from the logs in the folder of a node that has ended. While it runs, probes
@@ -134,7 +157,7 @@ pub fn logs(folder: &Path) -> io::Result<()> {
         for entry in std::fs::read_dir(folder)? {
             let entry = entry?;
             if entry.file_type()?.is_file()
-                && let Some(bytes) = secrets.replace(&std::fs::read(entry.path())?, Search::All)
+                && let Some(bytes) = secrets.replace(&std::fs::read(entry.path())?)
             {
                 std::fs::write(entry.path(), bytes)?;
             }
@@ -165,14 +188,28 @@ mod tests {
             for to in from + WINDOW..=characters.len() {
                 let part: String = characters[from..to].iter().collect();
                 let text = format!("ä `{part}…` ü");
-                assert_eq!(secrets.text(&text, Search::All), "ä `{env:TOKEN}…` ü");
+                assert_eq!(secrets.text(&text), "ä `{env:TOKEN}…` ü");
             }
         }
     }
 
     #[test]
+    fn a_result_loses_only_whole_secrets_and_stays_distinct() {
+        let mut secrets = secrets();
+        for form in ["cancelled-test-key", "\"cancelled-test-key\"", "Y2FuY2VsbGVk", "12345678"] {
+            secrets.add("KEY", form.as_bytes());
+        }
+        for text in ["cancelled", "cancelled-test", "4711", "12345678"] {
+            assert_eq!(secrets.result(text), text);
+        }
+        assert_eq!(secrets.result("a cancelled-test-key"), "a {env:KEY}");
+        assert_eq!(secrets.result("\"cancelled-test-key\""), "{env:KEY|form-2}");
+        assert_eq!(secrets.result("Y2FuY2VsbGVk"), "{env:KEY|form-3}");
+    }
+
+    #[test]
     fn short_secrets_are_replaced_whole_and_other_text_stays() {
         let text = "pin 4711, 471, abc, 0123456";
-        assert_eq!(secrets().text(text, Search::All), "pin {env:PIN}, 471, abc, 0123456");
+        assert_eq!(secrets().text(text), "pin {env:PIN}, 471, abc, 0123456");
     }
 }

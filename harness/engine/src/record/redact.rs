@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use danso_sandbox::redact::{Search, Secrets, with_secrets};
+use danso_sandbox::redact::{Secrets, with_secrets};
 use danso_vocab::event::note;
 use danso_vocab::{Event, Note, Outcome, Value};
 
@@ -11,31 +11,38 @@ pub(super) fn event(event: &Event) -> Cow<'_, Event> {
     with_secrets(|secrets| in_event(secrets, event)).unwrap_or(Cow::Borrowed(event))
 }
 
-fn in_value(secrets: &Secrets, value: &Value, search: Search) -> Value {
+/// An argument or a result.
+fn in_data(secrets: &Secrets, value: &Value) -> Value {
+    let text = |text: &str| secrets.result(text).into_owned();
     match value {
-        Value::Str(text) => Value::Str(secrets.text(text, search).into_owned()),
-        Value::List(list) => {
-            Value::List(list.iter().map(|v| in_value(secrets, v, search)).collect())
-        }
+        Value::Str(own) => Value::Str(text(own)),
+        Value::List(list) => Value::List(list.iter().map(|it| in_data(secrets, it)).collect()),
         Value::Map(map) => {
-            // In notes, names are danso's own.
-            let name = |name: &String| match search {
-                Search::All => name.clone(),
-                Search::Long => secrets.text(name, search).into_owned(),
-            };
-            Value::Map(map.iter().map(|(n, v)| (name(n), in_value(secrets, v, search))).collect())
+            Value::Map(map.iter().map(|(name, it)| (text(name), in_data(secrets, it))).collect())
+        }
+        other => other.clone(),
+    }
+}
+
+/// The value of a note, in which names are danso's own.
+fn in_note(secrets: &Secrets, value: &Value) -> Value {
+    match value {
+        Value::Str(text) => Value::Str(secrets.text(text).into_owned()),
+        Value::List(list) => Value::List(list.iter().map(|it| in_note(secrets, it)).collect()),
+        Value::Map(map) => {
+            Value::Map(map.iter().map(|(name, it)| (name.clone(), in_note(secrets, it))).collect())
         }
         other => other.clone(),
     }
 }
 
 fn in_event<'a>(secrets: &Secrets, event: &'a Event) -> Cow<'a, Event> {
-    let reason = |text: &str| secrets.text(text, Search::All).into_owned().into();
+    let reason = |text: &str| secrets.text(text).into_owned().into();
     Cow::Owned(match event {
         Event::Complete { process, outcome } => Event::Complete {
             process: *process,
             outcome: match outcome {
-                Outcome::Ok(result) => Outcome::Ok(in_value(secrets, result, Search::Long)),
+                Outcome::Ok(result) => Outcome::Ok(in_data(secrets, result)),
                 Outcome::Fail(why) => Outcome::Fail(reason(why)),
                 Outcome::Info(why) => Outcome::Info(reason(why)),
             },
@@ -43,11 +50,11 @@ fn in_event<'a>(secrets: &Secrets, event: &'a Event) -> Cow<'a, Event> {
         // A generator may pass a result on to a later call.
         Event::Invoke { process, node, call } => {
             let mut call = call.clone();
-            call.arg = in_value(secrets, &call.arg, Search::Long);
+            call.arg = in_data(secrets, &call.arg);
             Event::Invoke { process: *process, node: *node, call }
         }
         Event::Note(note) if note.f != note::PHASE => {
-            Event::Note(Note { value: in_value(secrets, &note.value, Search::All), ..note.clone() })
+            Event::Note(Note { value: in_note(secrets, &note.value), ..note.clone() })
         }
         Event::Note(_) => return Cow::Borrowed(event),
     })

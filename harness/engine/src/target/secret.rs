@@ -70,10 +70,10 @@ fn read_and_register(name: &str, filters: &[Filter]) -> Result<String, String> {
     Ok(secret)
 }
 
-/// The secret after each of its filters, and each of these in the encodings that a path, a JSON
+/// The secret, the same after each of its filters, and each of these in the encodings that a path, a JSON
 /// document or a login gives it.
 pub fn forms(secret: &str, filters: &[Filter]) -> Vec<String> {
-    let mut forms = Vec::new();
+    let mut forms = vec![secret.to_owned()];
     for applied in 0..=filters.len() {
         let text = template::apply(secret.into(), &filters[..applied]);
         forms.push(template::apply(text.as_str().into(), &[Filter::Url]));

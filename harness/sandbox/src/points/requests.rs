@@ -29,7 +29,7 @@ use super::call_log::CallLog;
 use super::call_name::CallName;
 use super::request_table::RequestTable;
 use crate::network::{CallObserver, Decision, HeldMessage, Network, Party, Route};
-use crate::redact::{Search, with_secrets};
+use crate::redact::with_secrets;
 use crate::task::lock;
 
 /// The most calls that wait for their replies, besides one for each connection. A further one
@@ -257,7 +257,7 @@ impl CallObserver for Requests {
 }
 
 fn without_secrets(text: String) -> String {
-    with_secrets(|secrets| secrets.text(&text, Search::All).into_owned()).unwrap_or(text)
+    with_secrets(|secrets| secrets.text(&text).into_owned()).unwrap_or(text)
 }
 
 fn sender(call: &LoggedCall) -> Party {

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use danso_engine::target::secret;
-use danso_sandbox::redact::{self, Search, Secrets};
+use danso_sandbox::redact::{self, Secrets};
 use percent_encoding::percent_decode_str;
 use reqwest::Request;
 use reqwest::header::{AUTHORIZATION, COOKIE, HeaderMap, SET_COOKIE};
@@ -120,6 +120,6 @@ impl Credentials {
             }
         }
         // These secrets have no variable to be named after.
-        secrets.text(&redact::text(text), Search::All).replace("{env:}", "{secret}")
+        secrets.text(&redact::text(text)).replace("{env:}", "{secret}")
     }
 }
