@@ -22,7 +22,7 @@ pub fn counter(initial: i64) -> Box<dyn Linearizability> {
 }
 
 /// A counter: `add n`, `inc` or `increment` (by one, or by `n`), `dec` or `decrement` likewise, and
-/// `read`, which returns the number. The results of the other operations are ignored: where an
+/// `read`, which returns the number, or nil for the initial one. The results of the other operations are ignored: where an
 /// increment returns the number before it, the object is a
 /// [`FetchAndIncrement`](super::FetchAndIncrement).
 #[derive(Clone, Debug, Default)]
@@ -50,6 +50,7 @@ impl Model for Counter {
 
     fn step(&self, state: &i64, f: &str, arg: &Value, ret: Ret<'_>) -> Option<i64> {
         match (f, ret) {
+            ("read", Ret::Saw(Value::Nil)) => (*state == self.initial).then_some(*state),
             ("read", Ret::Saw(value)) => (value.int() == Some(*state)).then_some(*state),
             ("read", Ret::Unknown) => Some(*state),
             _ => Some(state.wrapping_add(added(f, arg)?)),
@@ -63,7 +64,9 @@ impl Model for Counter {
     fn data_flow<'a>(&self, f: &str, arg: &'a Value, ret: Ret<'a>) -> Option<DataFlow<'a>> {
         match (f, ret) {
             // Numbers are sums of additions; any other value must have another origin.
-            ("read", Ret::Saw(ret)) if ret.int().is_none() => Some(DataFlow::new([ret], [])),
+            ("read", Ret::Saw(ret)) if ret.int().is_none() && !ret.is_nil() => {
+                Some(DataFlow::new([ret], []))
+            }
             ("read", _) => Some(DataFlow::default()),
             _ => added(f, arg).map(|_| DataFlow::default()),
         }
@@ -90,7 +93,8 @@ mod tests {
             assert_eq!(step(f, &Value::Nil), to, "{f}");
         }
         let read = |ret: &Value| model.step(&5, "read", &Value::Nil, Ret::Saw(ret));
-        assert_eq!((read(&5.into()), read(&4.into()), read(&Value::Nil)), (Some(5), None, None));
+        assert_eq!((read(&5.into()), read(&4.into()), read(&Value::Nil)), (Some(5), None, Some(5)));
+        assert_eq!(model.step(&6, "read", &Value::Nil, Ret::Saw(&Value::Nil)), None);
         assert_eq!(step("enqueue", &1.into()), None);
         assert_eq!(step("dec", &i64::MIN.into()), None);
     }

@@ -1,6 +1,7 @@
 //! Histories from the field: the output of other tools, Windows and converters.
 
 mod expected;
+mod jepsen;
 mod limits;
 mod notations;
 

@@ -88,8 +88,9 @@ fn log(bytes: &[u8]) -> Option<Format> {
     let level = |line: &[u8]| {
         [&b"INFO"[..], b"WARN", b"ERROR", b"DEBUG"].iter().any(|l| line.starts_with(l))
     };
-    (memmem::find(bytes, b"jepsen.util").is_some() || bytes.split(|b| *b == b'\n').any(level))
-        .then_some(Format::Log)
+    (super::text::LOGGERS.iter().any(|name| memmem::find(bytes, name.as_bytes()).is_some())
+        || bytes.split(|b| *b == b'\n').any(level))
+    .then_some(Format::Log)
 }
 
 #[cfg(test)]

@@ -30,6 +30,7 @@ use danso_vocab::suggest::no_such;
 use danso_vocab::{History, Status, Value};
 
 use super::TimeUnit;
+use super::independent::{self, Shape};
 use survey::Survey;
 
 /// The number of different field names from which nested fields count as part of their object.
@@ -312,6 +313,9 @@ impl Fields {
     /// # Errors
     /// If an unused field probably carries meaning.
     pub(super) fn close_events(&mut self, history: &History) -> Result<Option<String>, ReadError> {
+        if self.events.has_values() && independent::shape(history) == Shape::Keyed {
+            self.events.mark_compound();
+        }
         let operations = history.ops().map(|op| {
             let (arg, ret) = op.while_reading();
             let ret = ret.unwrap_or(Cow::Owned(Value::Nil));

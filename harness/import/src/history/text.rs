@@ -14,9 +14,12 @@ use super::row::{Field, Row};
 use super::{Chunks, ParseError};
 use crate::edn::{Edn, EdnError};
 
+/// The loggers by which Jepsen prints operations: the second one since March 2026.
+pub(super) const LOGGERS: [&str; 2] = ["jepsen.util", "jepsen.print"];
+
 /// Reads lines of process, type, f, value and perhaps error.
 pub(super) struct Lines {
-    /// Whether they are among other lines, after `jepsen.util`.
+    /// Whether they are among other lines, after one of [`LOGGERS`].
     log: bool,
     /// Whether the last event has an error, whose text may continue on further lines.
     in_error: bool,
@@ -114,7 +117,7 @@ impl Lines {
             };
             let mut row = Row::default();
             let logger = logged.logger_name.or(logged.logger);
-            if logger.as_deref() != Some("jepsen.util")
+            if !logger.as_deref().is_some_and(|name| LOGGERS.contains(&name))
                 || !cells(&logged.message, &mut row).map_err(|f| parse_error(f, at))?
             {
                 intake.remark(Remark::OtherLine, at);
@@ -122,8 +125,8 @@ impl Lines {
             }
             return intake.take(&row, at).map(|()| true).map_err(|r| r.within(at, &[]));
         }
-        const MARK: &[u8] = b"jepsen.util";
-        let from = memchr::memmem::find(line, MARK).map_or(line.len(), |at| at + MARK.len());
+        let end_of = |name: &&str| Some(memchr::memmem::find(line, name.as_bytes())? + name.len());
+        let from = LOGGERS.iter().filter_map(end_of).min().unwrap_or(line.len());
         // The separator between the logger's name and the process: ` - `, `: ` or a space.
         let mut rest = &line[from..];
         if let Some(after) = rest.strip_prefix(b":") {

@@ -66,19 +66,21 @@ enum OpKind {
 /// Interprets operations.
 struct CounterParser<'h> {
     history: &'h History,
+    /// What a read of nil has seen.
+    initial: i64,
     /// By name.
     kinds: Vec<OpKind>,
 }
 
 impl<'h> CounterParser<'h> {
-    fn new(history: &'h History) -> CounterParser<'h> {
+    fn new(history: &'h History, initial: i64) -> CounterParser<'h> {
         let kind = |f| match (f, added(f, &Value::Nil), added(f, &1.into())) {
             ("read", ..) => OpKind::Read,
             (_, Some(by), _) => OpKind::Step(by),
             (_, None, Some(_)) => OpKind::Add,
             _ => OpKind::Foreign,
         };
-        CounterParser { history, kinds: history.fs().map(kind).collect() }
+        CounterParser { history, initial, kinds: history.fs().map(kind).collect() }
     }
 
     /// What `op` does.
@@ -93,7 +95,8 @@ impl<'h> CounterParser<'h> {
         let by = match self.kinds[usize::from(op.f_id())] {
             OpKind::Read => {
                 let Some(ret) = op.ret_id() else { return Ok(CounterOp::Nothing) };
-                let seen = integer(self.history, ret).map(CounterOp::Read);
+                let of_nil = || self.history.value(ret).is_nil().then_some(self.initial);
+                let seen = integer(self.history, ret).or_else(of_nil).map(CounterOp::Read);
                 return seen.ok_or_else(|| unsupported(op, "is not a number"));
             }
             OpKind::Add => arg(),
@@ -128,7 +131,7 @@ impl Polynomial for Counting {
 
     fn decide(&self, part: &Subhistory<'_>, options: &DecideOptions) -> Decision {
         let (mut steps, mut reads, mut reach) = (Steps::Any, false, 0_i128);
-        let parser = CounterParser::new(part.history);
+        let parser = CounterParser::new(part.history, self.initial);
         for (i, op) in part.happened().enumerate() {
             options.poll(i)?;
             match parser.parse(op)? {
@@ -165,11 +168,10 @@ fn as_begun(part: &Subhistory<'_>) -> Vec<Row> {
 
 /// `read` contradicts the steps that began before it ended, perhaps because of the reads `forced`.
 fn conflict(part: &Subhistory<'_>, read: Row, forced: &[Row]) -> NoOrder {
-    let parser = CounterParser::new(part.history);
     let end = part.op(read).res_rank();
     let begun = |row: &&Row| {
         let op = part.op(**row);
-        op.inv_rank() < end && matches!(parser.parse(op), Ok(CounterOp::Add(_)))
+        op.inv_rank() < end && op.status() != Status::Fail && added(op.f(), &op.arg()).is_some()
     };
     let reads = std::iter::once(&read).chain(forced.iter().rev());
     let steps = part.rows.iter().filter(begun);

@@ -18,8 +18,9 @@ use crate::alphabet::numbers::added;
 /// The pattern that *x* completes on a counter.
 pub(super) fn counter(case: &PatternCase<'_, '_>) -> Option<Pattern> {
     let (x, did) = (case.x, case.did());
-    let value = i128::from(case.ret(x)?.int()?);
     let initial = i128::from(case.initial().parse::<i64>().ok()?);
+    let ret = case.ret(x)?;
+    let value = if ret.is_nil() { initial } else { i128::from(ret.int()?) };
     // The number of all steps, and their size if they have the same.
     let happened = |op: &Op<'_>| op.status() != Status::Fail;
     let step = |op: Op<'_>| added(op.f(), &op.arg()).map(i128::from);

@@ -278,6 +278,11 @@ impl Survey {
         }
     }
 
+    /// Notes that all values have their keys within them.
+    pub(super) fn mark_compound(&mut self) {
+        self.samples.iter_mut().for_each(|(_, facts)| facts.compound = true);
+    }
+
     /// Whether any unused field has a value.
     pub(super) fn has_values(&self) -> bool {
         !self.samples.is_empty()

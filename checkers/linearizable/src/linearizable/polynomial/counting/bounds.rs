@@ -6,7 +6,7 @@ use super::{CounterOp, CounterParser, conflict, sums};
 
 /// Refutes such a counter if a read is out of its bounds, before anything is searched.
 pub(super) fn decide(initial: i64, part: &Subhistory<'_>, options: &DecideOptions) -> Decision {
-    let parser = CounterParser::new(part.history);
+    let parser = CounterParser::new(part.history, initial);
     let (mut begun, mut ended) = (Sums::default(), Sums::default());
     let mut since = vec![(0, 0); part.rows.len()];
     for (i, (place, end)) in events(part).enumerate() {

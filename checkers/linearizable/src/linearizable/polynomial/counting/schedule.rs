@@ -28,7 +28,7 @@ pub(super) fn decide(
     part: &Subhistory<'_>,
     options: &DecideOptions,
 ) -> Decision {
-    let parser = CounterParser::new(part.history);
+    let parser = CounterParser::new(part.history, initial);
     // Steps that began and are not counted yet: end << 32 | position, and those that never end.
     let (mut ending, mut unknown) = (BinaryHeap::new(), Vec::new());
     let mut done = vec![false; part.rows.len()];

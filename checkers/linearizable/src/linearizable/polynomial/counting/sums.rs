@@ -38,7 +38,7 @@ pub(super) fn decide(
     part: &Subhistory<'_>,
     options: &DecideOptions,
 ) -> Decision {
-    let parser = CounterParser::new(part.history);
+    let parser = CounterParser::new(part.history, initial);
     // As if it went up from 0.
     let upwards = |row: &Row| {
         Ok(match parser.parse(part.op(*row))? {
