@@ -74,6 +74,8 @@ pub(crate) enum ReadError {
     Mismatch(Name),
     /// The response is invalid.
     BadResponse(String),
+    /// It has this error in place of the selected part.
+    Reported(String),
 }
 
 impl ReadError {
@@ -82,6 +84,7 @@ impl ReadError {
         match self {
             ReadError::Mismatch(why) => Outcome::Fail(why),
             ReadError::BadResponse(why) => Outcome::Info(format!("bad-response: {why}").into()),
+            ReadError::Reported(error) => Outcome::Info(format!("error-reply: {error}").into()),
         }
     }
 }
@@ -255,14 +258,29 @@ impl Step {
     }
 }
 
-/// The part of a value that a pointer leads to.
+/// The part of a value that a pointer leads to. A missing part means nothing if the value reports an error.
 fn follow<'a>(
     value: &'a Value,
     pointer: &Pointer,
     values: Values<'_>,
 ) -> Result<Option<&'a Value>, ReadError> {
     let path: Result<Vec<_>, _> = pointer.iter().map(|part| part.fill(None, values)).collect();
-    Ok(at(value, path.map_err(ReadError::BadResponse)?.iter().map(String::as_str)))
+    let part = at(value, path.map_err(ReadError::BadResponse)?.iter().map(String::as_str));
+    match reported_error(value) {
+        Some(error) if part.is_none_or(Value::is_nil) => Err(ReadError::Reported(short(error))),
+        _ => Ok(part),
+    }
+}
+
+/// The error in a reply of GraphQL, JSON-RPC and the like, whose status says nothing.
+fn reported_error(reply: &Value) -> Option<&Value> {
+    ["error", "errors"].into_iter().filter_map(|name| reply.get(name)).find(|error| match error {
+        Value::Nil | Value::Bool(false) | Value::Int(0) => false,
+        Value::Str(text) => !text.is_empty(),
+        Value::List(list) => !list.is_empty(),
+        Value::Map(map) => !map.is_empty(),
+        _ => true,
+    })
 }
 
 /// The part of a value that these keys of maps and indices of lists lead to.

@@ -262,7 +262,7 @@ impl Probe {
             }
             Some(Ok(value)) => Ok(value),
             Some(Err(ReadError::Mismatch(why))) => Err(why.to_string()),
-            Some(Err(ReadError::BadResponse(why))) => Err(why),
+            Some(Err(ReadError::BadResponse(why) | ReadError::Reported(why))) => Err(why),
         }
     }
 }

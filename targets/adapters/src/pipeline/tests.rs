@@ -123,3 +123,23 @@ fn the_depth_of_steps_is_limited() {
     assert!(parse(&("each ".repeat(MAX_DEPTH) + "int")).is_ok());
     assert!(parse(&("each ".repeat(200_000) + "int")).unwrap_err().contains("in a row"));
 }
+
+#[test]
+fn a_reply_with_an_error_in_place_of_the_selected_part_is_no_result() {
+    for steps in ["json | at /data/x", "json | at /data/x | expect 1", "json | require /data/x 1"] {
+        for reply in
+            [r#"{"error": "timeout"}"#, r#"{"data": {"x": null}, "errors": [{"code": 7}]}"#]
+        {
+            let outcome = read(steps, reply).unwrap_err().outcome();
+            assert!(
+                matches!(&outcome, Outcome::Info(why) if why.starts_with("error-reply: ")),
+                "{outcome:?}"
+            );
+        }
+    }
+    for reply in ["{}", r#"{"error": null}"#, r#"{"error": "", "errors": []}"#] {
+        assert_eq!(read("json | at /data", reply), Ok(Value::Nil));
+    }
+    assert_eq!(read("json | at /data", r#"{"data": 1, "errors": ["slow"]}"#), Ok(1.into()));
+    assert_eq!(read("nil", r#"{"error": "not found"}"#), Ok(Value::Nil));
+}

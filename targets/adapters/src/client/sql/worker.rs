@@ -253,6 +253,7 @@ impl<D: Database> Worker<D> {
         let off = |unread: ReadError| match unread {
             ReadError::Mismatch(why) => Abort::Mismatch(why.to_string()),
             ReadError::BadResponse(why) => Abort::Mismatch(format!("bad-response: {why}")),
+            ReadError::Reported(error) => Abort::Mismatch(format!("error-reply: {error}")),
         };
         let process = self.cluster.process;
         for (step, call) in &work.steps {
