@@ -71,11 +71,6 @@ impl ModelProgram {
         stored.map().map_or(Ok(None), |_| ModelProgram::parse(stored, Path::new("/")))
     }
 
-    /// Whether it is a Python class.
-    pub fn is_class(&self) -> bool {
-        matches!(self.kind, ProgramKind::Class { .. })
-    }
-
     fn parse(given: &Value, dir: &Path) -> Result<Option<ModelProgram>, String> {
         let dir = std::path::absolute(dir.join(".")).map_err(|e| e.to_string())?;
         let dir: PathBuf = dir.components().collect();

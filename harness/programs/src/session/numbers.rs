@@ -1,11 +1,8 @@
-//! Which texts of a history a program receives as numbers.
-//!
-//! A program whose steps take their results gets each value as it was written. For the others, a price
-//! as text would silently compare and multiply wrongly, so every fraction becomes a number.
+//! Which texts of a history a program receives as numbers: those that were written as numbers.
 
 use std::collections::BTreeSet;
 
-use danso_vocab::codec::spelling::{Spellings, is_usually_number};
+use danso_vocab::codec::spelling::Spellings;
 use danso_vocab::{Finding, Value, Verdict};
 
 use super::{Session, clip};
@@ -31,16 +28,14 @@ impl Session {
 
     /// A value as the program receives it.
     pub(crate) fn json(&self, value: &Value) -> String {
-        let is_number = |text: &str| match self.takes_results() {
-            true => self.spellings.is_number(text),
-            false => is_usually_number(text),
-        };
-        protocol::argument(value, &|text| self.large_integers.contains(text) || is_number(text))
+        protocol::argument(value, &|text| {
+            self.large_integers.contains(text) || self.spellings.is_number(text)
+        })
     }
 
     /// A finding with what the program may have received in the wrong type. That can explain an anomaly.
     pub(crate) fn with_ambiguous_numbers(&self, finding: Finding) -> Finding {
-        let Some(number) = self.spellings.ambiguous().filter(|_| self.takes_results()) else {
+        let Some(number) = self.spellings.ambiguous() else {
             return finding;
         };
         let remark = format!(

@@ -245,7 +245,7 @@ impl Launch<'_> {
             self.parts.generators(&monitor);
         let setup = Setup {
             rehearsal: self.rehearsal(run_dir),
-            records_spellings: self.has_model_outside_python(),
+            records_spellings: self.has_model_program(),
             obligations: danso_judge::plan::obligations(self.plan),
             with_key,
             identify: crate::plan::saga::identify(self.plan),
@@ -273,10 +273,10 @@ impl Launch<'_> {
         danso_engine::run(self.plan, setup)
     }
 
-    /// Whether the model is a program that may take each value as it was written.
-    fn has_model_outside_python(&self) -> bool {
+    /// Whether the model is a program, which takes each value as it was written.
+    fn has_model_program(&self) -> bool {
         let model = self.plan.workload.params.get("model").map(ModelProgram::from_stored);
-        matches!(model, Some(Ok(Some(program))) if !program.is_class())
+        matches!(model, Some(Ok(Some(_))))
     }
 
     fn pair_load(&self, run: custom::Run) -> PairLoad {
