@@ -231,6 +231,9 @@ pub enum RunError {
 /// See [`RunError`]. The events recorded until then are in the run folder.
 pub fn run(plan: &Plan, mut setup: Setup) -> Result<RunStats, RunError> {
     let folder = |path: PathBuf| move |error| RunError::Folder { path, error };
+    danso_sandbox::process::raise_file_limit().map_err(|error| {
+        RunError::Start(format!("the limit of open files cannot be raised: {error}"))
+    })?;
     let run_dir = setup.run_dir.clone();
     let undo = UndoLog::create(&run_dir.undo()).map_err(folder(run_dir.undo()))?;
     for node in NodeId::all(plan.target.nodes()) {

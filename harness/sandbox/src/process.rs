@@ -30,6 +30,7 @@ pub mod access;
 pub mod cgroup;
 mod event;
 pub(crate) mod exec;
+mod file_limit;
 mod isolation;
 mod launch_spec;
 mod limit_watch;
@@ -62,6 +63,7 @@ pub fn clean() -> Vec<Result<String, String>> {
     done
 }
 
+pub use file_limit::raise_file_limit;
 pub use isolation::{Isolation, probe};
 pub use launch_spec::{LaunchSpec, Limit, LimitedResource, can_report_connections};
 pub use limit_watch::{LimitWatch, NewProcesses, Reach};

@@ -4,6 +4,7 @@
 mod checks;
 mod commands;
 mod login;
+mod open_files;
 mod roles;
 mod services;
 mod tmp;

@@ -12,8 +12,9 @@ use std::process::{Child, Command, Stdio};
 use std::sync::mpsc;
 
 use super::event::{EventReceiver, pair};
+use super::file_limit;
 use super::isolation::Isolation;
-use super::launch_spec::{LaunchRequest, LaunchSpec};
+use super::launch_spec::{LaunchRequest, LaunchSpec, Limit, LimitedResource};
 use crate::caps;
 use crate::seccomp::unfiltered::spawn_unfiltered;
 
@@ -79,10 +80,13 @@ impl Drop for Spawner {
     }
 }
 
-fn spawn(exe: &PathBuf, spec: LaunchSpec, isolation: Isolation) -> io::Result<Supervisor> {
+fn spawn(exe: &PathBuf, mut spec: LaunchSpec, isolation: Isolation) -> io::Result<Supervisor> {
     let parent = nix::unistd::getpid().as_raw();
     let mut open = vec![spec.network, spec.users, spec.mounts];
     open.extend(spec.points.iter().flat_map(|points| points.descriptors()).map(Some));
+    // The limits of faults come after it.
+    let files = file_limit::original().map(|max| Limit { resource: LimitedResource::Files, max });
+    spec.limits.splice(..0, files);
     let spec = LaunchRequest { spec, isolation, parent }.write()?;
     let (receiver, sender) = pair()?;
     let (order_fd, mouth_fd) = (spec.as_raw_fd(), sender.as_raw_fd());
