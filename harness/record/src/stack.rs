@@ -86,8 +86,9 @@ fn paragraphs(dump: &str, is_header: impl Fn(&str) -> bool) -> Vec<(&str, Vec<&s
 
 fn go_threads(dump: &str) -> Vec<Thread> {
     let root = frame::go_root(dump);
-    let goroutines =
-        paragraphs(dump, |line| line.starts_with("goroutine ") && line.ends_with("]:"));
+    let goroutines = paragraphs(dump, |line| {
+        line.starts_with("goroutine ") && (line.ends_with("]:") || line.ends_with("}:"))
+    });
     let read = |(header, lines): (&str, Vec<&str>)| {
         let state = header.split_once('[').map_or("", |(_, state)| state);
         let is = |starts: &[&str]| starts.iter().any(|start| state.starts_with(start));

@@ -254,6 +254,9 @@ impl EntryExpander<'_> {
         let seeds = match (&self.settings.seeds, self.entry.seed) {
             (_, Some(seed)) => vec![seed],
             (Some(Seeds::List(seeds)), None) => seeds.clone(),
+            (Some(Seeds::Count(10_001..)), None) => {
+                return Err(self.blame("seeds", "a test has at most 10000 seeds: give fewer"));
+            }
             (Some(Seeds::Count(n)), None) => (0..*n).map(|i| drawn_seed(self.seed, i)).collect(),
             // The seed of a test file is kept.
             (None, None) => vec![own_seed(&args).unwrap_or_else(|| drawn_seed(self.seed, 0))],

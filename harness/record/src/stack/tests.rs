@@ -29,6 +29,7 @@ fn the_goroutine_that_holds_a_lock_precedes_those_that_wait_for_it() {
     ];
     assert_eq!(described(&dump.concat()), wanted);
     assert_eq!(described(&dump.concat().replace("/go/src/", "")), wanted);
+    assert_eq!(described(&dump.concat().replace("]:", "] {tenant: a}:")), wanted, "with labels");
 }
 
 #[test]

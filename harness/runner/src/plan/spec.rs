@@ -276,6 +276,9 @@ impl Spec {
         if self.time.is_zero() {
             return Err("a load of no time tests nothing: lengthen time".to_owned());
         }
+        if self.time > Duration::from_hours(30 * 24) {
+            return Err("a load lasts at most 30 days: shorten time".to_owned());
+        }
         if self.timeout < Duration::from_millis(1) {
             return Err("load.timeout is less than 1ms: no operation could succeed".to_owned());
         }
