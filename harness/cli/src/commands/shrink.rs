@@ -16,7 +16,7 @@ use danso_runner::check::load::{self, LoadOptions, Loaded};
 use danso_runner::check::model::{self, ModelOptions, SelectedChecker};
 use danso_runner::check::{created, order, record, unrecorded};
 use danso_runner::common::error::usage;
-use danso_runner::common::files::write_whole;
+use danso_runner::common::files::{free_name, write_whole};
 use danso_runner::common::shell;
 use danso_runner::plan::parts::stored_workload;
 use danso_runner::plan::spec::{Spec, duration};
@@ -67,9 +67,9 @@ pub(crate) struct ShrinkArgs {
     saga: Option<String>,
     #[command(flatten)]
     read: ReadArgs,
-    /// File for the reduced history.
-    #[arg(long, value_name = "FILE", default_value = "shrunk.jsonl")]
-    out: PathBuf,
+    /// File for the reduced history. Default: shrunk.jsonl, with a number if that exists.
+    #[arg(long, value_name = "FILE")]
+    out: Option<PathBuf>,
     /// Write an HTML report about it to this file.
     #[arg(long, value_name = "FILE.html")]
     report: Option<PathBuf>,
@@ -111,9 +111,9 @@ struct RerunArgs {
     /// With --schedule: keep only anomalies with these names. Default: that of the headline.
     #[arg(long, value_name = "NAME", value_delimiter = ',', requires = "schedule")]
     anomaly: Vec<String>,
-    /// With --schedule: the test file to write.
-    #[arg(long, value_name = "FILE.toml", default_value = "shrunk.toml", requires = "schedule")]
-    test: PathBuf,
+    /// With --schedule: the test file to write. Default: shrunk.toml, with a number if that exists.
+    #[arg(long, value_name = "FILE.toml", requires = "schedule")]
+    test: Option<PathBuf>,
     /// With --schedule: folder for run folders. Those without the anomaly are deleted.
     #[arg(long, value_name = "DIR", default_value = "danso-runs", requires = "schedule")]
     runs: PathBuf,
@@ -139,7 +139,7 @@ fn shrink_plan(run: &Path, args: &RerunArgs) -> anyhow::Result<Exit> {
         budget: duration("--budget", &args.budget).map_err(usage)?,
         time_limit: time_limit.transpose().map_err(usage)?,
         anomalies: args.anomaly.clone(),
-        test: args.test.clone(),
+        test: args.test.clone().unwrap_or_else(|| free_name("shrunk", &["toml", "json"])),
         base: args.extends.clone(),
         runs: args.runs.clone(),
         request: args.request.as_deref().map(ShrinkRequest::read).transpose()?,
@@ -228,13 +228,13 @@ pub(crate) fn shrink(args: &ShrinkArgs) -> anyhow::Result<Exit> {
             return Ok(Exit::Invalid);
         }
     };
-    write_whole(&args.out, &small.file)?;
+    let out = write_history(args, &small.file)?;
     if args.json {
-        println!("{:#}", as_json(&small, &args.out));
+        println!("{:#}", as_json(&small, &out));
     } else {
-        print(&loaded, &small, took, args, &model);
+        print(&loaded, &small, took, &out, &model);
     }
-    write_report(args, small.history, small.finding)?;
+    write_report(args, &out, small.history, small.finding)?;
     Ok(Exit::Invalid)
 }
 
@@ -294,7 +294,7 @@ fn print(
     loaded: &Loaded,
     small: &ShrunkHistory,
     took: std::time::Duration,
-    args: &ShrinkArgs,
+    out: &Path,
     model: &[String],
 ) {
     say!("{}: {}", loaded.name, counted(loaded.history.len(), "operation"));
@@ -320,8 +320,8 @@ fn print(
     }
     explain(loaded, &small.shrunk.anomaly);
     say!("minimal     {}", small.claim());
-    say!("shrunk      {}", args.out.display());
-    let file = args.out.to_string_lossy();
+    say!("shrunk      {}", out.display());
+    let file = out.to_string_lossy();
     let words =
         ["danso", "check", &file, "--model"].into_iter().chain(model.iter().map(String::as_str));
     say!("check       {}", shell::quote(words));
@@ -369,13 +369,25 @@ fn as_json(small: &ShrunkHistory, out: &Path) -> serde_json::Value {
     })
 }
 
+/// Writes the small history, and returns its file. Only one that the command names is replaced.
+fn write_history(args: &ShrinkArgs, bytes: &[u8]) -> anyhow::Result<PathBuf> {
+    let out = args.out.clone().unwrap_or_else(|| free_name("shrunk", &["jsonl"]));
+    write_whole(&out, bytes)?;
+    Ok(out)
+}
+
 /// Writes the report of the small history, if one was asked for.
-fn write_report(args: &ShrinkArgs, history: History, finding: Finding) -> anyhow::Result<()> {
+fn write_report(
+    args: &ShrinkArgs,
+    out: &Path,
+    history: History,
+    finding: Finding,
+) -> anyhow::Result<()> {
     let Some(file) = &args.report else { return Ok(()) };
     let mut judgement = danso_judge::judge(&history, None, &[], vec![finding], None);
     judgement.reproduce = shell::danso(&command_line());
     judgement.environment = record::machine();
-    let loaded = load::from_history(args.out.display().to_string(), history);
+    let loaded = load::from_history(out.display().to_string(), history);
     record::explain(&loaded, &mut judgement);
     std::fs::write(file, record::html(&loaded, &judgement))
         .map_err(|e| usage(format!("--report {}: {e}", file.display())))?;

@@ -20,6 +20,9 @@ const HUNT: &str = "hunt.json";
 /// The file that marks the folder of a merged report, and lists its shards.
 const SOURCES: &str = "shards.txt";
 
+/// The file that has the paths and texts of the tests that danso has copied into that folder.
+const COPIES: &str = ".copied-tests";
+
 /// How far below the named folders shards are found.
 const MAX_DEPTH: usize = 6;
 
@@ -114,14 +117,12 @@ impl Shards {
     /// Creates the folder of the report, or clears that of an earlier one. Returns its canonical path.
     fn prepare(&self, out: &Path) -> anyhow::Result<PathBuf> {
         std::fs::create_dir_all(out)?;
-        let (tests, root) = (out.join(NEW_TESTS), out.canonicalize()?);
+        let root = out.canonicalize()?;
         anyhow::ensure!(
             out.join(SOURCES).is_file() || children(out)?.is_empty(),
             "it has other files"
         );
-        if tests.is_dir() {
-            std::fs::remove_dir_all(tests)?;
-        }
+        remove_copies(out)?;
         let sources = self.folders.iter().map(|it| format!("{}\n", relative(&root, it).display()));
         std::fs::write(out.join(SOURCES), sources.collect::<String>())?;
         Ok(root)
@@ -170,7 +171,7 @@ fn read_hunt(test: &mut Test, position: usize, suite: &Path) -> Result<Option<Sh
 
 /// Copies new tests into the report in `out`, at their paths in the repository. Returns the copies.
 fn copy_tests(tests: &[NewTest], out: &Path) -> std::io::Result<Vec<PathBuf>> {
-    let mut copies = Vec::new();
+    let (mut copies, mut listed) = (Vec::new(), BTreeMap::new());
     for NewTest { file, hunt_folder } in tests {
         let name = Path::new(file.file_name().unwrap_or_default());
         let is_inside = file
@@ -179,12 +180,43 @@ fn copy_tests(tests: &[NewTest], out: &Path) -> std::io::Result<Vec<PathBuf>> {
         let source = hunt_folder.join(NEW_TESTS).join(name);
         let copy = out.join(NEW_TESTS).join(if is_inside { file.as_path() } else { name });
         if source.is_file() && !source.is_symlink() && !copies.contains(&copy) {
+            // It is the user's, or a copy that the user has changed.
+            let is_foreign = copy.exists() && std::fs::read(&copy)? != std::fs::read(&source)?;
+            if is_foreign {
+                let why = format!("{} is in the way of a new test: move it", copy.display());
+                return Err(std::io::Error::other(why));
+            }
             std::fs::create_dir_all(copy.parent().unwrap_or(out))?;
             std::fs::copy(source, &copy)?;
+            listed.insert(relative(out, &copy), std::fs::read_to_string(&copy)?);
+            std::fs::write(out.join(COPIES), serde_json::to_vec(&listed)?)?;
             copies.push(copy);
         }
     }
     Ok(copies)
+}
+
+/// Removes the tests that an earlier report has copied, unless they have changed, and their empty folders.
+fn remove_copies(out: &Path) -> anyhow::Result<()> {
+    let list = out.join(COPIES);
+    if !list.exists() {
+        return Ok(());
+    }
+    let listed: BTreeMap<PathBuf, String> = serde_json::from_slice(&std::fs::read(&list)?)?;
+    for (file, text) in listed {
+        let is_inside = file.starts_with(NEW_TESTS)
+            && file.components().all(|it| matches!(it, Component::Normal(_)));
+        if !is_inside || !std::fs::read_to_string(out.join(&file)).is_ok_and(|now| now == text) {
+            continue;
+        }
+        std::fs::remove_file(out.join(&file))?;
+        for folder in file.ancestors().skip(1).take_while(|it| it.starts_with(NEW_TESTS)) {
+            if children(&out.join(folder))?.is_empty() {
+                std::fs::remove_dir(out.join(folder))?;
+            }
+        }
+    }
+    Ok(std::fs::remove_file(list)?)
 }
 
 /// What the hunt of the test with this index had stored when its suite was killed, if it is a hunt.

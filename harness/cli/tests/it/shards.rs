@@ -91,6 +91,14 @@ fn each_finding_of_the_shards_is_reported_once() {
         run("$DANSO report 1 2").exits(code);
     }
     assert!(!dir.path().join("danso-report/tests").exists());
+
+    shard(2, &[Some("a"), Some("b")], true);
+    run("$DANSO report 1 2").exits(1);
+    run("cd danso-report/tests; echo mine > own.toml; echo '# changed' >> t/b-2.toml").exits(0);
+    run("$DANSO report 1 2").says("b-2.toml is in the way");
+    shard(2, &[], true);
+    run("$DANSO report 1 2").exits(0);
+    assert_eq!(run("cd danso-report/tests; ls own.toml t/*").out, "own.toml\nt/b-2.toml\n");
 }
 
 #[test]

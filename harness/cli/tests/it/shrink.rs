@@ -19,7 +19,7 @@ fn what_is_left_of_a_history_proves_the_same() {
         let report = ["--report", "small.html"];
         let args = [&["shrink", &history, "--model", model], &report[..]].concat();
         let said = danso(dir.path(), &args);
-        said.exits(1).says(anomaly).says("shrunk.jsonl").says("minimal");
+        said.exits(1).says(anomaly).says("minimal");
         let check = said.out.lines().find_map(|line| line.strip_prefix("check       danso "));
         let check: Vec<&str> = check.unwrap().split(' ').collect();
         danso(dir.path(), &check).exits(1).says(anomaly);
@@ -84,9 +84,22 @@ fn histories_of_all_checkers_can_be_shrunk() {
         [("bank.edn", "bank"), ("write-skew.edn", "list-append"), ("lock.jsonl", "lock")]
     {
         let history = example(history);
-        danso(dir.path(), &["shrink", &history, "--model", model]).exits(1).says("minimal");
+        danso(dir.path(), &["shrink", &history, "--model", model, "--out", "shrunk.jsonl"])
+            .exits(1)
+            .says("minimal");
         danso(dir.path(), &["check", "shrunk.jsonl", "--model", model]).exits(1);
     }
+}
+
+#[test]
+fn only_a_file_that_the_command_names_is_replaced() {
+    let dir = tempfile::tempdir().unwrap();
+    let own = ["shrunk.jsonl", "shrunk.new", "shrunk-2.new"].map(|name| dir.path().join(name));
+    own.iter().for_each(|file| std::fs::write(file, "mine").unwrap());
+    let shrink = ["shrink", &example("stale-read.edn"), "--model", "cas-register"];
+    danso(dir.path(), &shrink).exits(1).says("danso check shrunk-2.jsonl");
+    assert!(own.iter().all(|file| std::fs::read_to_string(file).unwrap() == "mine"));
+    assert_eq!(dir.path().read_dir().unwrap().count(), 4);
 }
 
 #[test]

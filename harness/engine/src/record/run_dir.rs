@@ -45,6 +45,9 @@ impl RunDir {
     /// is a convenience, and another run may be creating it at the same moment.
     fn link_latest(&self, out: &Path) {
         let link = out.join("latest");
+        if link.exists() && !link.is_symlink() {
+            return tracing::debug!("`latest` is not a link of danso");
+        }
         let relative = self.root.strip_prefix(out.canonicalize().unwrap_or_default());
         let fresh = out.join(format!(".latest-{}", std::process::id()));
         let made = std::os::unix::fs::symlink(relative.unwrap_or(&self.root), &fresh)

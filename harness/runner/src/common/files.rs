@@ -1,9 +1,12 @@
 //! Writes files, and names folders.
 
-use std::io;
+use std::fs::Permissions;
+use std::io::{self, Write};
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
+use tempfile::NamedTempFile;
 
 /// The folders in which commands store their results by default.
 pub const OUTPUT_FOLDERS: [&str; 3] = ["danso-runs", "danso-hunts", "danso-suites"];
@@ -13,13 +16,35 @@ pub const OUTPUT_FOLDERS: [&str; 3] = ["danso-runs", "danso-hunts", "danso-suite
 /// # Errors
 /// If it cannot be written; the incomplete file is removed.
 pub fn write_whole(path: &Path, bytes: &[u8]) -> anyhow::Result<()> {
-    let fresh = path.with_extension("new");
-    let written = std::fs::write(&fresh, bytes).and_then(|()| std::fs::rename(&fresh, path));
-    if written.is_err() {
-        // Half a file is worse than none; a failure to remove it is reported below.
-        let _ = std::fs::remove_file(&fresh);
+    let write = || {
+        let mut fresh = beside(path, "")?;
+        fresh.write_all(bytes)?;
+        fresh.persist(path).map(drop).map_err(io::Error::from)
+    };
+    write().with_context(|| format!("{} cannot be written", path.display()))
+}
+
+/// A new hidden file in the folder of `path`, whose name has this suffix. It is removed when it is dropped.
+///
+/// # Errors
+/// If it cannot be created.
+pub fn beside(path: &Path, suffix: &str) -> io::Result<NamedTempFile> {
+    let folder = path.parent().unwrap_or(Path::new(""));
+    let usual = Permissions::from_mode(0o666);
+    tempfile::Builder::new().prefix(".danso-").suffix(suffix).permissions(usual).tempfile_in(folder)
+}
+
+/// The first of `STEM.EXTENSION`, `STEM-2.EXTENSION` and so on whose stem no file with one of these extensions has.
+pub fn free_name(stem: &str, extensions: &[&str]) -> PathBuf {
+    let is_used = |stem: &str| {
+        extensions.iter().any(|it| Path::new(&format!("{stem}.{it}")).symlink_metadata().is_ok())
+    };
+    let (mut name, mut number) = (stem.to_owned(), 1);
+    while is_used(&name) {
+        number += 1;
+        name = format!("{stem}-{number}");
     }
-    written.with_context(|| format!("{} cannot be written", path.display()))
+    format!("{name}.{}", extensions[0]).into()
 }
 
 /// `name` without characters that are unsuitable for a folder; `fallback` if only dots are left.

@@ -17,7 +17,7 @@ use danso_vocab::plan::{Expect, IdleTime, InspectionRequest, Promise, Resilience
 use danso_vocab::{Fault, Injection, Nodes, Plan, Start, Value, Verdict};
 use toml_edit::{DocumentMut, Item, Table};
 
-use crate::common::toml;
+use crate::common::{files, toml};
 use crate::plan::planner;
 use crate::plan::spec::Spec;
 
@@ -64,7 +64,7 @@ pub fn write(
 }
 
 fn smallest(plan: &Plan, base: Option<&base::Base>, path: &Path) -> anyhow::Result<TestFile> {
-    let round_trip = RoundTrip { plan, path: path.with_extension("try.toml") };
+    let round_trip = RoundTrip { plan, path: path.to_owned() };
     let mut file = settings::with_settings(plan);
     if plan.rules.excludes_half_open {
         let exclude = Value::List(vec!["half-open".into()]);
@@ -114,17 +114,16 @@ fn smallest(plan: &Plan, base: Option<&base::Base>, path: &Path) -> anyhow::Resu
 /// Draws plans from the text to write.
 struct RoundTrip<'a> {
     plan: &'a Plan,
-    /// Next to the future file: paths in it are relative to its folder.
+    /// The future file: paths in it are relative to its folder.
     path: PathBuf,
 }
 
 impl RoundTrip<'_> {
     fn drawn(&self, file: &TestFile, seed: u64) -> anyhow::Result<Plan> {
         let shown = || self.path.display().to_string();
-        std::fs::write(&self.path, text(file)).with_context(shown)?;
-        let drawn = Spec::from_file(&self.path).and_then(|spec| planner::draw(&spec, seed));
-        std::fs::remove_file(&self.path).with_context(shown)?;
-        drawn
+        let trial = files::beside(&self.path, ".toml").with_context(shown)?;
+        std::fs::write(&trial, text(file)).with_context(shown)?;
+        planner::draw(&Spec::from_file(trial.path())?, seed)
     }
 
     /// Fails unless this draws the plan.

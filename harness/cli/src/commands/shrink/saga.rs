@@ -4,14 +4,13 @@ use danso_checkers::saga::TableChecker;
 use danso_runner::check::budget::Budget;
 use danso_runner::check::checkers::within;
 use danso_runner::check::load::Loaded;
-use danso_runner::common::files::write_whole;
 use danso_runner::common::shell;
 use danso_runner::shrink::saga::small;
 use danso_vocab::words::counted;
 use danso_vocab::{Checker, Value, Verdict};
 use serde_json::json;
 
-use super::{ShrinkArgs, explain, write_report};
+use super::{ShrinkArgs, explain, write_history, write_report};
 use crate::commands::exit::Exit;
 use crate::terminal::say;
 
@@ -38,7 +37,7 @@ pub(super) fn shrink(
         explain(loaded, first);
         return Ok(Exit::Invalid);
     };
-    write_whole(&args.out, small.file.as_bytes())?;
+    let out = write_history(args, small.file.as_bytes())?;
     let anomaly = &small.anomaly;
     if args.json {
         let json = json!({
@@ -53,7 +52,7 @@ pub(super) fn shrink(
             "minimal": false,
             "without": {},
             "numbers-shifted-by": 0,
-            "file": args.out,
+            "file": out,
         });
         println!("{json:#}");
     } else {
@@ -68,11 +67,11 @@ pub(super) fn shrink(
             .iter()
             .filter(|it| (&it.name, &it.key) == (&anomaly.name, &anomaly.key));
         explain(loaded, same.next().unwrap_or(first));
-        let (file, run) = (args.out.to_string_lossy(), args.history.to_string_lossy());
+        let (file, run) = (out.to_string_lossy(), args.history.to_string_lossy());
         say!("shrunk      {file}");
         let table = args.saga.as_deref().unwrap_or(&run);
         say!("check       {}", shell::quote(["danso", "check", &file, "--saga", table]));
     }
-    write_report(args, small.history, small.finding)?;
+    write_report(args, &out, small.history, small.finding)?;
     Ok(Exit::Invalid)
 }
