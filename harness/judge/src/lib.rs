@@ -38,6 +38,7 @@ mod requested;
 mod restarts;
 mod roles;
 mod rules;
+mod ruling;
 mod run_checks;
 mod serving;
 mod shared_mounts;
@@ -62,7 +63,7 @@ use self::liveness::Liveness;
 use self::plan::Operation;
 pub use self::reason::align_reason;
 use self::reason::reason;
-use self::rules::Ruling;
+use self::ruling::Ruling;
 pub use self::run_checks::RUN_CHECKS;
 pub use self::unrecorded::keep_anomalies;
 

@@ -9,7 +9,7 @@ use danso_vocab::{Property, Unchecked, Verdict};
 
 use crate::case::Case;
 use crate::panics;
-use crate::rules::Ruling;
+use crate::ruling::Ruling;
 
 /// The name of the rule.
 pub(crate) const RULE: &str = "properties";

@@ -5,11 +5,12 @@ use danso_record::Finding;
 use danso_record::judgement::Cause::{Evidence, Missed, System, Test};
 use danso_record::judgement::{Cause, Doubt};
 use danso_record::notes::FailedRehearsal;
-use danso_vocab::{Plan, Unchecked, Verdict};
+use danso_vocab::{Plan, Verdict};
 
 use self::Method::{Adds, Changes, Coverage, Examines, FinalGaps, Gaps, Retracts, RunGaps};
 use crate::case::Case;
 use crate::examined::Examined;
+use crate::ruling::Ruling;
 use crate::{
     availability, closing, connections, coverage, crashes, effects, hidden, late, outcomes, pairs,
     points, postponed, properties, recovery, renames, requested, restarts, shared_mounts, syncs,
@@ -79,21 +80,6 @@ fn missing_effects(case: Case<'_>, plan: &Plan) -> Vec<String> {
     match FailedRehearsal::from_history(case.history).and(case.interrupted) {
         Some(_) => Vec::new(),
         None => effects::missing(plan, case.faults),
-    }
-}
-
-/// The result of all rules.
-pub(crate) struct Ruling {
-    pub(crate) findings: Vec<Finding>,
-    pub(crate) doubts: Vec<Doubt>,
-    pub(crate) waived: Vec<Unchecked>,
-}
-
-impl Ruling {
-    /// The worst verdict of the findings. With any doubt, it is not `valid`.
-    pub(crate) fn verdict(&self) -> Verdict {
-        let best = if self.doubts.is_empty() { Verdict::Valid } else { Verdict::Unknown };
-        self.findings.iter().map(|finding| finding.verdict).fold(best, Verdict::max)
     }
 }
 
