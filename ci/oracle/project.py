@@ -57,6 +57,9 @@ def tests(case: Case) -> dict[str, Table]:
         test = merged(test, FEATURES[feature][row])
     if case["model"] == "saga":
         test["client"] = test["client"] | {"ops": saga_requests(test["client"]["ops"])}
+    # A few seconds are too short to reach the crash points.
+    if case["command"] in ("hunt", "random-hunt", "suite-hunt"):
+        test = merged(test, {"expect": {"waive": [*test["expect"].get("waive", []), "crash-points"]}})
     trigger = TRIGGERS[case["bug"]]
     if case["faults"] == "pairs":
         test["faults"] = "none"

@@ -61,6 +61,11 @@ def check(case: cases.Case, seed: int, folder: Path) -> tuple[str | None, list[i
     return ("property 3: the bug is not found" if VALID in codes else None), codes
 
 
+def is_quick(case: cases.Case) -> bool:
+    """The default deadline would take the time of a sample, and so would final reads that never succeed."""
+    return case["deadline"] == "set" and (case["bug"] == "none" or case["model"] not in ("eventual", "replicas"))
+
+
 def generate(seed: int, sample: int | None) -> list[cases.Case]:
     rng = random.Random(seed)
     healthy, *bugs = cases.TRIGGERS
@@ -68,8 +73,7 @@ def generate(seed: int, sample: int | None) -> list[cases.Case]:
     fixed = [cases.parse(text) for text in cases.REGRESSIONS]
     if sample is None:
         return groups[0] + groups[1] + fixed + [cases.parse(f"bug={bug}") for bug in cases.TRIGGERS]
-    # The default deadline alone would take the time of a sample.
-    quick = [[case for case in group if case["deadline"] == "set"] for group in groups]
+    quick = [list(filter(is_quick, group)) for group in groups]
     return [case for group in quick for case in rng.sample(group, min(len(group), sample // 2))] + fixed
 
 

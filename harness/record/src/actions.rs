@@ -4,10 +4,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use danso_vocab::results::FaultReport;
-use danso_vocab::{Plan, Property, Unchecked, Value};
+use danso_vocab::{Injection, Plan, Property, Unchecked, Value};
 
 use crate::fault::is_action;
-use crate::fault_kind::ACTION;
 
 /// How long after a fault the system may still refuse an action, as while it elects a leader.
 const RECOVERY: Duration = Duration::from_secs(2);
@@ -19,18 +18,18 @@ pub struct FailedActions(BTreeMap<String, Option<String>>);
 impl FailedActions {
     /// Adds the actions of a run.
     pub fn count(&mut self, plan: &Plan, faults: &[FaultReport]) {
-        for (injection, report) in plan.schedule.injections.iter().zip(faults) {
+        let planned = || plan.schedule.injections.iter().zip(faults);
+        for (injection, report) in planned() {
             let is_over = is_action(&injection.fault) && report.stop.is_some();
             let name = injection.fault.args.get("name").and_then(Value::str);
             let Some(name) = name.filter(|_| is_over) else { continue };
-            let may_explain = |other: &FaultReport| {
-                let aftermath = if other.kind == ACTION { Duration::ZERO } else { RECOVERY };
-                other.id != report.id
+            let may_explain = |(fault, other): (&Injection, &FaultReport)| {
+                !is_action(&fault.fault)
                     && other.took_effect()
                     && other.start <= report.stop
-                    && other.stop.is_none_or(|stop| report.start <= Some(stop + aftermath))
+                    && other.stop.is_none_or(|stop| report.start <= Some(stop + RECOVERY))
             };
-            if !report.took_effect() && faults.iter().any(may_explain) {
+            if !report.took_effect() && planned().any(may_explain) {
                 continue;
             }
             let error = self.0.entry(name.to_owned()).or_insert(Some(String::new()));

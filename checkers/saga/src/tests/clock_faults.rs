@@ -74,7 +74,7 @@ fn an_order_is_wrong_only_if_it_is_wrong_at_all_true_times() {
     // The changed clock has shown these times too.
     expect(&run(WRONG, 6_200, &[ahead], 0), "unchecked saga-order", "timestamps ambiguous");
     // Local time would never fall into the period of a fault.
-    expect(&run(RIGHT, 1_200, &[ahead], 3_600_000), "unknown", "declare max-skew");
+    expect(&run(RIGHT, 1_200, &[ahead], 3_600_000), "unchecked saga-order", "declare max-skew");
 }
 
 #[test]

@@ -135,7 +135,11 @@ fn spans_are_effects_unless_they_failed() {
         "failed attempts",
     );
     let overlapping = [flight, hotel, undo, "t 5 0 cancel_hotel 6 8"];
-    expect(&traces(&overlapping), "valid", "the order of compensations in 1 saga was not");
+    expect(
+        &traces(&overlapping),
+        "unchecked saga-order",
+        "the order of compensations in 1 saga was not",
+    );
     expect(
         &traces(&[flight, hotel, undo, "t 5 0 cancel_hotel 7 8"]),
         "wrong-compensation-order",

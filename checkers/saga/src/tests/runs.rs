@@ -279,7 +279,9 @@ fn quantities_are_conserved() {
         "debit moved 5 of ann, but refund returned 4",
     );
     let bare = "s,debit,1\ns,credit,2";
-    expect(&check("committed", bare, &after("90"), bare), "unknown", "rows of debit lack `3`");
+    let finding = check("committed", bare, &after("90"), bare);
+    expect(&finding, "unknown", "no row has the field `3`");
+    assert!(finding.unchecked.iter().any(|it| it.reason.contains("rows of debit lack `3`")));
 
     let seats = r#"
         shared-clock = true

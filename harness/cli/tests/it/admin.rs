@@ -83,7 +83,10 @@ args = { name = "slow", at = "0s", for = "100ms", effect = "optional" }
     );
     let dir = dir.path();
     let said = danso(dir, &["run", "t.toml", "--time", "1s", "--seed", "1"]);
-    said.exits(0).says("the action typo never succeeded").says("404 Not Found");
+    said.exits(2).says("typo: this action never succeeded").says("404 Not Found");
+    danso(dir, &["check", "danso-runs/latest", "--waive", "actions"])
+        .exits(0)
+        .says("waived: actions");
     said.says("which a shell would interpret").says("did not end within");
     assert_eq!(printed(dir, "n2"), ["format 1", "POST /compact from-n2 to n3 0"]);
     assert_eq!(printed(dir, "n3"), ["format 1", "POST /compact back from-n2"]);

@@ -365,7 +365,9 @@ fn proxies_do_not_see_calls() {
         .exits(2)
         .says("left out: calls between services")
         .says("hunt.exclude = [\"calls\"]");
-    let words = format!("{words} --faults kill --set hunt.exclude=['calls']");
+    let words = format!(
+        "{words} --faults kill --set hunt.exclude=['calls'] --set expect.waive=crash-points"
+    );
     danso(dir.path(), &words.split(' ').collect::<Vec<_>>()).exits(0).says("excluded: calls");
 }
 

@@ -170,9 +170,11 @@ fn a_hunt_without_time_for_a_first_pass_names_what_it_left_out() {
     let _turn = turn();
     let dir = tempfile::tempdir().unwrap();
     let words = "hunt raft-kv --time 3s --faults kill --budget 1s --jobs 1 --seed 1";
-    conclusive(|| counted(dir.path(), 50, &Vec::from_iter(words.split(' '))))
+    let hunt = |words: &str| counted(dir.path(), 50, &Vec::from_iter(words.split(' ')));
+    conclusive(|| hunt(&format!("{words} --set expect.waive=crash-points")))
         .exits(0)
-        .says("experiments not tried: rotating majority; time for the rest");
+        .says("experiments not tried: rotating majority; time for the rest")
+        .says("waived: crash-points");
 }
 
 /// Starts a hunt and waits until its first cluster runs.

@@ -121,7 +121,8 @@ impl Cluster {
             names.into_iter().map(|name| Property::OutsideData.unchecked(OUTSIDE).of(name)),
         );
         let is_unused = |node: &NodeId| matches!(self.wrote_to_disk(*node, since), Ok(false));
-        if !affected.is_empty() && files.is_empty() && nodes.iter().all(is_unused) {
+        let has_disk_fault = affected.iter().any(|node| self.disks.get(*node).is_some());
+        if has_disk_fault && files.is_empty() && nodes.iter().all(is_unused) {
             missed.push(Property::Durability.unchecked(NOTHING_WRITTEN));
         }
         let mut notes: Vec<_> = missed.iter().map(|unchecked| unchecked.note()).collect();

@@ -82,7 +82,9 @@ fn a_verdict_names_what_it_ignored_and_never_saw() {
     for text in ["of 10 pairs ended as in some serial order", "updated"] {
         assert!(finding.reason.contains(text), "{finding:?}");
     }
-    assert_eq!(waivers(&finding), ["unseen-effects: add"]);
+    let varying =
+        ["notes[].cached", "pages", "variant"].map(|it| format!("varying-fields: look.body.{it}"));
+    assert_eq!(waivers(&finding), [&varying[..], &["unseen-effects: add".to_owned()]].concat());
     assert!(finding.stats.contains_key("ignored look.body.notes[].id"));
     assert_eq!(judged(&design, 1, only("add")).0.verdict, Verdict::Unknown);
 }
@@ -175,7 +177,7 @@ fn a_field_that_only_another_operation_makes_vary_is_compared_and_must_be_ignore
         finding.verdict == Verdict::Invalid && finding.reason.contains("look.body.total"),
         "{finding:?}"
     );
-    assert_eq!(waivers(&finding), ["varying-fields: look.body.total"]);
+    assert_eq!(waivers(&finding), ["varying-fields: look.body.total", "unseen-effects: add"]);
     let (finding, _) = judged(&design, 1, |table| {
         pairs(table);
         table["ignore"] = json!(["look.body.total", "look.totl"]);
@@ -184,7 +186,7 @@ fn a_field_that_only_another_operation_makes_vary_is_compared_and_must_be_ignore
         finding.verdict == Verdict::Valid && finding.stats.contains_key("ignored look.body.total"),
         "{finding:?}"
     );
-    assert_eq!(finding.unchecked, []);
+    assert_eq!(waivers(&finding), ["unseen-effects: add"]);
     assert_eq!(warnings(&finding), "no result has look.totl, which `ignore` names");
 }
 
