@@ -6,7 +6,7 @@ use danso_vocab::Value;
 
 use super::dates::Treatment;
 use super::observation::Observation;
-use super::orders::{Node, SerialOrders};
+use super::orders::{Node, ROOT, SerialOrders};
 use super::pattern::NAMES;
 use super::times::{TIME, is_time, number};
 use danso_checkers_common::paths::{general, leaves};
@@ -17,14 +17,23 @@ const LARGE: f64 = 1e7;
 /// The values of each field of a run.
 type Fields<'v> = BTreeMap<String, BTreeSet<&'v Value>>;
 
-fn fields(run: &Observation) -> Fields<'_> {
+fn fields_of<'v>(results: impl IntoIterator<Item = (&'v str, &'v Value)>) -> Fields<'v> {
     let mut fields = Fields::new();
-    for (f, _, result) in run.results(|_| true) {
+    for (f, result) in results {
         leaves(result, f, &mut |path, value| {
             fields.entry(path.to_owned()).or_default().insert(value);
         });
     }
     fields
+}
+
+fn fields(run: &Observation) -> Fields<'_> {
+    fields_of(run.results(|_| true).into_iter().map(|(f, _, result)| (f, result)))
+}
+
+/// The same for the reads right after its operations.
+fn first_fields(run: &Observation) -> Fields<'_> {
+    fields_of(run.reads.iter().filter_map(|(f, reads)| Some((f.as_str(), reads.first.as_ref()?))))
 }
 
 /// Whether the values of a field in successive runs are ids, apart from constants: each occurs once,
@@ -70,7 +79,22 @@ impl SerialOrders<'_> {
         paths
     }
 
-    /// Those of them that have neither ids nor the current time.
+    /// The fields that all objects share, such as a stock: new objects begin with different values, and lose
+    /// them without any operation. The last reads agree on such a field if they follow all trials.
+    fn shared(&self) -> BTreeSet<String> {
+        let mut lost = BTreeMap::<String, BTreeSet<BTreeSet<&Value>>>::new();
+        for run in &self.nodes[ROOT].runs {
+            let last = fields(run);
+            for (path, values) in first_fields(run) {
+                if last.get(&path) != Some(&values) && !values.iter().any(|it| is_time(it)) {
+                    lost.entry(path).or_default().insert(values);
+                }
+            }
+        }
+        lost.into_iter().filter(|(_, values)| values.len() > 1).map(|(path, _)| path).collect()
+    }
+
+    /// The ignored fields that have neither ids nor the current time, and the shared ones.
     pub(super) fn suspicious(&self) -> BTreeSet<String> {
         let ignored = self.ignored();
         let (mut suspicious, mut seen) = (BTreeSet::new(), BTreeSet::new());
@@ -103,7 +127,12 @@ impl SerialOrders<'_> {
                 && !path.ends_with(NAMES)
                 && !is_below_id(path)
         };
-        ignored.iter().filter(is_suspicious).cloned().collect()
+        ignored
+            .iter()
+            .filter(is_suspicious)
+            .chain(self.shared().difference(&ignored))
+            .cloned()
+            .collect()
     }
 }
 

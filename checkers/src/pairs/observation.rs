@@ -88,6 +88,8 @@ impl Step {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Reads {
     pub(super) results: Vec<Value>,
+    /// The result right after the operations.
+    pub(super) first: Option<Value>,
     error: Option<String>,
     /// The number of attempts since the last result, and the dates of that.
     failures: u32,
@@ -179,6 +181,9 @@ impl Observation {
         reads.failures = if result.is_ok() { 0 } else { reads.failures + 1 };
         reads.dates = dates;
         self.ended = ended;
+        if reads.first.is_none() {
+            reads.first = result.clone().ok();
+        }
         reads.results.extend(result);
         reads.results.drain(..reads.results.len().saturating_sub(2));
     }

@@ -1,5 +1,7 @@
 //! Pairs of operations and the model `serial`, on two nodes that share a real PostgreSQL.
 
+mod shared;
+
 use std::path::Path;
 
 use danso_testing::require;
