@@ -1,7 +1,8 @@
 //! Each role gets each named kind of outage alone. If the kill of a backend always takes its caller
 //! along, no run shows whether that reconnects.
 //!
-//! These outages take at most half of the load. Kills come first, since they leave the most to repair.
+//! These outages take at most half of the load, and a short load has none: its few other faults would
+//! often miss. Kills come first, since they leave the most to repair.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -12,7 +13,7 @@ use danso_vocab::{Injection, NodeId, Nodes, Rng, Schedule};
 use super::super::arrange::impairs;
 use super::super::style::Style;
 use super::super::{DrawContext, Impairs};
-use super::{Planner, begin, length, step};
+use super::{LONG_LOAD, Planner, begin, length, step};
 
 /// A kind of outage, and the role that is to have it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -29,7 +30,7 @@ pub(super) fn wanted<'a>(
 ) -> Vec<RoleOutage<'a>> {
     let roles = &context.capabilities.roles;
     let mut names = roles.names();
-    if names.len() < 2 || !style.weights.is_empty() {
+    if names.len() < 2 || !style.weights.is_empty() || context.load < LONG_LOAD {
         return Vec::new();
     }
     names.retain(|role| {
