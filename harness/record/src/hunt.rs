@@ -91,7 +91,7 @@ pub struct Hunt {
 /// Says that a hunt which `took` so long has tried none of its crash points, or none of its calls.
 pub fn untried_points(property: Property, took: Duration) -> Unchecked {
     let what = if property == Property::Calls { "calls" } else { "crash points" };
-    let needed = (took.as_secs().max(10) * 3).next_multiple_of(10);
+    let needed = (took.as_secs().max(20) * 3).next_multiple_of(10);
     property.unchecked(format!(
         "the hunt has tried none of its {what}: that needs about --budget {needed}s"
     ))
