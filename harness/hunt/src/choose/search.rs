@@ -155,6 +155,9 @@ impl PlanSearch {
         let is_late = left <= LEAST_TIME && self.required.decides_verdict();
         self.update_first_pass();
         let mut run = self.points_in_pass(left)?;
+        if run.is_none() {
+            run = self.overdue_points(left)?;
+        }
         while run.is_none()
             && let Some(required) = self.required.pop(is_late)
         {
@@ -226,6 +229,19 @@ impl PlanSearch {
         let has_survey = self.scheduler.runs(RunKind::Survey) > 0;
         let kind = if has_survey { chain } else { RunKind::Survey };
         if self.gain(kind).is_some() { self.ask(kind, time) } else { Ok(None) }
+    }
+
+    /// A first chain of crash points once half of the budget is spent, since the verdict needs one. The turns
+    /// of all faults still come before it.
+    fn overdue_points(&mut self, left: Duration) -> anyhow::Result<Option<(Plan, Purpose)>> {
+        let chain = RunKind::Points(ChainKind::Crashes);
+        let is_due = left > LEAST_TIME
+            && left <= self.system.budget / 2
+            && self.scheduler.runs(chain) == 0
+            && !self.corpus.crash_points.is_empty()
+            && self.required.next_of_first_pass() != Some(RunKind::EachFault)
+            && self.gain(chain).is_some();
+        if is_due { self.ask(chain, left.min(LONGEST_TURN)) } else { Ok(None) }
     }
 
     /// Whether a run of this plan is to end at its first violation. One that is known would hide
