@@ -128,7 +128,7 @@ impl PlanSearch {
     }
 
     /// The next single outage that ends within `left`, and is planned to take at most `allowance`. None
-    /// begins before another run has shown that the cluster starts.
+    /// begins before another run has shown that the cluster starts, or while crash points are overdue.
     ///
     /// # Errors
     /// If no plan can be drawn.
@@ -137,7 +137,10 @@ impl PlanSearch {
         left: Duration,
         allowance: Duration,
     ) -> anyhow::Result<Option<Proposal>> {
-        if self.system.start().is_zero() || !self.system.has_time_for_pass() {
+        if self.system.start().is_zero()
+            || !self.system.has_time_for_pass()
+            || self.are_points_overdue(left)
+        {
             return Ok(None);
         }
         let PlanSearch { single_outages, system, corpus, rng, .. } = self;
@@ -155,8 +158,8 @@ impl PlanSearch {
         let is_late = left <= LEAST_TIME && self.required.decides_verdict();
         self.update_first_pass();
         let mut run = self.points_in_pass(left)?;
-        if run.is_none() {
-            run = self.overdue_points(left)?;
+        if run.is_none() && self.are_points_overdue(left) {
+            run = self.ask(RunKind::Points(ChainKind::Crashes), left.min(LONGEST_TURN))?;
         }
         while run.is_none()
             && let Some(required) = self.required.pop(is_late)
@@ -231,17 +234,16 @@ impl PlanSearch {
         if self.gain(kind).is_some() { self.ask(kind, time) } else { Ok(None) }
     }
 
-    /// A first chain of crash points once half of the budget is spent, since the verdict needs one. The turns
-    /// of all faults still come before it.
-    fn overdue_points(&mut self, left: Duration) -> anyhow::Result<Option<(Plan, Purpose)>> {
+    /// Whether half of the budget is spent without a chain of crash points, which the verdict needs. The
+    /// turns of all faults still come before it.
+    fn are_points_overdue(&self, left: Duration) -> bool {
         let chain = RunKind::Points(ChainKind::Crashes);
-        let is_due = left > LEAST_TIME
+        left > LEAST_TIME
             && left <= self.system.budget / 2
             && self.scheduler.runs(chain) == 0
             && !self.corpus.crash_points.is_empty()
             && self.required.next_of_first_pass() != Some(RunKind::EachFault)
-            && self.gain(chain).is_some();
-        if is_due { self.ask(chain, left.min(LONGEST_TURN)) } else { Ok(None) }
+            && self.gain(chain).is_some()
     }
 
     /// Whether a run of this plan is to end at its first violation. One that is known would hide
