@@ -168,9 +168,7 @@ fn a_hunt_of_each_untouched_template_is_valid() {
     for template in ["app", "jobs", "target", "store", "races"] {
         let (_turn, dir) = (turn(), tempfile::tempdir().unwrap());
         danso(dir.path(), &["new", template, "mine"]).exits(0);
-        // A run of jobs takes half a minute.
-        let budget = if template == "jobs" { "3m" } else { "1m" };
-        danso(dir.path(), &["hunt", "mine.toml", "--budget", budget, "--jobs", "1"]).exits(0);
+        danso(dir.path(), &["hunt", "mine.toml", "--budget", "1m", "--jobs", "1"]).exits(0);
     }
 }
 

@@ -159,7 +159,7 @@ impl PlanSearch {
         self.update_first_pass();
         let mut run = self.points_in_pass(left)?;
         if run.is_none() && self.are_points_overdue(left) {
-            run = self.ask(RunKind::Points(ChainKind::Crashes), left.min(LONGEST_TURN))?;
+            run = self.ask(self.next_at_points(), left.min(LONGEST_TURN))?;
         }
         while run.is_none()
             && let Some(required) = self.required.pop(is_late)
@@ -229,9 +229,14 @@ impl PlanSearch {
         if !is_due {
             return Ok(None);
         }
-        let has_survey = self.scheduler.runs(RunKind::Survey) > 0;
-        let kind = if has_survey { chain } else { RunKind::Survey };
+        let kind = self.next_at_points();
         if self.gain(kind).is_some() { self.ask(kind, time) } else { Ok(None) }
+    }
+
+    /// A chain of crash points, or the survey that it needs.
+    fn next_at_points(&self) -> RunKind {
+        let has_survey = self.scheduler.runs(RunKind::Survey) > 0;
+        if has_survey { RunKind::Points(ChainKind::Crashes) } else { RunKind::Survey }
     }
 
     /// Whether half of the budget is spent without a chain of crash points, which the verdict needs. The
