@@ -20,9 +20,11 @@ impl FailedActions {
     pub fn count(&mut self, plan: &Plan, faults: &[FaultReport]) {
         let planned = || plan.schedule.injections.iter().zip(faults);
         for (injection, report) in planned() {
-            let is_over = is_action(&injection.fault) && report.stop.is_some();
+            if !is_action(&injection.fault) || report.stop.is_none() {
+                continue;
+            }
             let name = injection.fault.args.get("name").and_then(Value::str);
-            let Some(name) = name.filter(|_| is_over) else { continue };
+            let Some(name) = name else { continue };
             let may_explain = |(fault, other): (&Injection, &FaultReport)| {
                 !is_action(&fault.fault)
                     && other.took_effect()

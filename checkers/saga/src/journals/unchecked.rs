@@ -21,7 +21,10 @@ pub(super) struct Unchecked {
 impl Unchecked {
     /// Adds an order that no saga shows.
     pub(super) fn orders(&mut self, orders: Orders, timestamps: &Timestamps) {
-        let Some(what) = orders.described().filter(|_| orders.is_unchecked()) else { return };
+        if !orders.is_unchecked() {
+            return;
+        }
+        let Some(what) = orders.described() else { return };
         let why = match &timestamps.unusable {
             Some(why) => format!("timestamps (`at`) were not used, since {why}"),
             None => "journal entries need distinct timestamps (`at`), or `after` and `done`".into(),

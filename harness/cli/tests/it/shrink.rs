@@ -95,7 +95,9 @@ fn histories_of_all_checkers_can_be_shrunk() {
 fn only_a_file_that_the_command_names_is_replaced() {
     let dir = tempfile::tempdir().unwrap();
     let own = ["shrunk.jsonl", "shrunk.new", "shrunk-2.new"].map(|name| dir.path().join(name));
-    own.iter().for_each(|file| std::fs::write(file, "mine").unwrap());
+    for file in &own {
+        std::fs::write(file, "mine").unwrap();
+    }
     let shrink = ["shrink", &example("stale-read.edn"), "--model", "cas-register"];
     danso(dir.path(), &shrink).exits(1).says("danso check shrunk-2.jsonl");
     assert!(own.iter().all(|file| std::fs::read_to_string(file).unwrap() == "mine"));

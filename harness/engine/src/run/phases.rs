@@ -86,7 +86,9 @@ impl Controller {
             warnings.push(note);
         }
         self.cluster.shared_writes().into_iter().for_each(|note| self.note(note));
-        self.cluster.missed_data().into_iter().for_each(|note| self.note(note));
+        for note in self.cluster.missed_data() {
+            self.note(note);
+        }
         self.finish_inspection(log_watch).await;
         collect(&self.cluster, &self.setup.run_dir).await;
         let redacted = self.cluster.nodes().into_iter().try_for_each(|node| {

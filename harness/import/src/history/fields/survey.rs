@@ -280,7 +280,9 @@ impl Survey {
 
     /// Notes that all values have their keys within them.
     pub(super) fn mark_compound(&mut self) {
-        self.samples.iter_mut().for_each(|(_, facts)| facts.compound = true);
+        for (_, facts) in &mut self.samples {
+            facts.compound = true;
+        }
     }
 
     /// Whether any unused field has a value.
