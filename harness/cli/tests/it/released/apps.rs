@@ -31,7 +31,7 @@ fn assert_project_works(project: &Path, test: &str) {
     });
     tested.exits(0);
     let with_bug = "$DANSO run seats.toml --time 3s --faults none --set target.env.BUG=race";
-    finds_bug(3, |seed| shell(project, &format!("{with_bug} --seed {seed}"))).says("on key k");
+    finds_bug(3, |seed| shell(project, &format!("{with_bug} --seed {seed}"))).says("held");
 }
 
 /// Gives a TypeScript project its compiler. Records a skip if this machine has none.
